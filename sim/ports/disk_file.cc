@@ -34,7 +34,7 @@ void write_back_in_part(SimInode& file, SimRandom& random) {
   if (mood == keep_all) return write_back(file);
   if (mood == lose_all) return clean(file);
   if (file.length_dirty) {
-    const auto [low, high] = std::minmax(file.platter.size(), file.data.size());
+    const auto [low, high] = std::minmax({file.platter.size(), file.data.size()});
     const std::array<std::uint64_t, 3> lengths{low, high, random.between(low, high)};
     file.platter.resize(lengths[random.below(lengths.size())]);
   }
