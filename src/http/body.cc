@@ -23,7 +23,8 @@ IncomingBody::IncomingBody(Channel& channel, BodyFraming framing)
       chunked_(framing.chunked),
       until_close_(framing.until_close),
       expects_continue_(framing.expects_continue),
-      left_(framing.until_close ? UINT64_MAX : framing.length) {}
+      left_(framing.until_close ? UINT64_MAX : framing.length),
+      least_progress_(framing.least_progress) {}
 
 bool IncomingBody::worth_draining(std::size_t limit) const {
   if (broken_) return false;
@@ -65,6 +66,7 @@ Result<Step> IncomingBody::try_read(Bytes out, std::size_t& got) {
     const Step step = take_data(out.subspan(got, std::min<std::uint64_t>(left, out.size() - got)));
     if (step.kind != Step::Kind::moved) return step;
     got += step.bytes;
+    progress_ += step.bytes;
     channel_.loop.count_received(step.bytes);
     if (chunked_) {
       decoder_.took(step.bytes);
@@ -73,6 +75,20 @@ Result<Step> IncomingBody::try_read(Bytes out, std::size_t& got) {
     }
   }
   return Step{.kind = Step::Kind::moved, .bytes = got};
+}
+
+Tick IncomingBody::next_deadline() {
+  if (progress_ >= least_progress_) progress_ = waited_ = 0;
+  return std::min(channel_.loop.deadline(channel_.limits().transfer_timeout) - waited_, last_);
+}
+
+Error IncomingBody::wait_error(Wake wake) const {
+  Error error = wake_error(wake, what_);
+  if (wake == Wake::timeout && progress_ > 0) {
+    error.message = std::string(what_) + " comes too slowly: " + std::to_string(progress_) +
+                    " bytes within the read time-out, where at least " + std::to_string(least_progress_) + " must";
+  }
+  return error;
 }
 
 io::Task<Result<std::size_t>> IncomingBody::read(Bytes out) {
@@ -99,10 +115,11 @@ io::Task<Result<std::size_t>> IncomingBody::read(Bytes out) {
     }
     broken_ = !step->would_block();
     if (broken_) co_return step_error(*step, what_);
-    const Tick idle = channel_.loop.deadline(channel_.limits().transfer_timeout);
-    const Wake wake = co_await channel_.wait(*step, std::min(idle, last_));
+    const Tick began = channel_.loop.now();
+    const Wake wake = co_await channel_.wait(*step, next_deadline());
+    waited_ += channel_.loop.now() - began;
     broken_ = wake != Wake::ready;
-    if (broken_) co_return wake_error(wake, what_);
+    if (broken_) co_return wait_error(wake);
   }
 }
 

@@ -12,8 +12,9 @@ struct BodyFraming {
   const char* what = "the body";  // in errors
   std::uint64_t length = 0;       // unless chunked or until_close
   bool chunked = false;
-  bool until_close = false;       // it ends with the connection
-  bool expects_continue = false;  // the first read sends "100 Continue"
+  bool until_close = false;        // it ends with the connection
+  bool expects_continue = false;   // the first read sends "100 Continue"
+  std::size_t least_progress = 0;  // Limits::least_progress; 0: every wait has the whole time-out
 };
 
 class IncomingBody final : public io::ByteSource {
@@ -35,6 +36,8 @@ class IncomingBody final : public io::ByteSource {
   Result<Step> try_read(Bytes out, std::size_t& got);
   Result<Step> try_framing();
   Step take_data(Bytes out);
+  Tick next_deadline();
+  Error wait_error(Wake wake) const;
 
   Channel& channel_;
   const char* what_;
@@ -43,7 +46,10 @@ class IncomingBody final : public io::ByteSource {
   bool expects_continue_;
   bool broken_ = false;
   std::uint64_t left_;
-  Tick last_ = no_deadline;  // of all waits together
+  std::size_t least_progress_;
+  std::uint64_t progress_ = 0;  // bytes since the sender got its time anew
+  Tick waited_ = 0;             // for it since then
+  Tick last_ = no_deadline;     // of all waits together
   ChunkDecoder decoder_;
   std::size_t framed_ = 0;  // bytes of framing since others had their turn
 };

@@ -83,6 +83,51 @@ TEST(Timeouts, ASlowBodyThatMovesIsNotCut) {
   EXPECT_EQ(client.answer().body, "PUT / 20:xxxxxxxxxxxxxxxxxxxx");
 }
 
+Limits with_least_progress(std::size_t bytes) {
+  Limits limits;
+  limits.transfer_timeout = 800ms;
+  limits.least_progress = bytes;
+  return limits;
+}
+
+TEST(Timeouts, ABodyThatTricklesIsCutAndSoIsOneThatIsAllFraming) {
+  Running running(echo, with_least_progress(1000));
+  for (const std::string framing : {"Content-Length: 9999\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n1;"}) {
+    Client client(running.port());
+    client.send("PUT / HTTP/1.1\r\nHost: x\r\n" + framing);
+    for (int i = 0; i < 100 && !client.readable(50); ++i) client.send("x");
+    ASSERT_TRUE(client.readable(0)) << framing;
+    EXPECT_EQ(client.answer().status, 408) << framing;
+  }
+}
+
+TEST(Timeouts, EachLeastProgressGivesTheWholeTimeAnew) {
+  Running running(echo, with_least_progress(2));
+  Client client(running.port());
+  client.send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 40\r\n\r\n");
+  for (int i = 0; i < 40; ++i) {
+    ASSERT_FALSE(client.readable(40));  // in all twice the time-out
+    client.send("x");
+  }
+  EXPECT_EQ(client.answer().status, 200);
+}
+
+TEST(Timeouts, TheTimeInWhichAHandlerDoesNotReadIsNotTheSenders) {
+  const auto busy = [](Request& request) -> io::Task<Response> {
+    std::byte first[1];
+    const auto got = co_await request.body->read(first);
+    const auto slept = co_await io::sleep_for(1200ms);
+    EXPECT_TRUE(got && slept);
+    co_return co_await echo(request);
+  };
+  Running running(busy, with_least_progress(1000));
+  Client client(running.port());
+  client.send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nx");
+  ASSERT_FALSE(client.readable(1500));
+  client.send("y");
+  EXPECT_EQ(client.answer().body, "PUT / 1:y");
+}
+
 TEST(Timeouts, AnUnwantedBodyIsNotThrownAwayForEverHoweverSteadilyItArrives) {
   Running running([](Request&) -> io::Task<Response> { co_return Response{}; }, short_limits());
   Client client(running.port());

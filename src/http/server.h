@@ -23,6 +23,7 @@ class EventLoops;
 namespace hansa::http {
 
 inline constexpr std::size_t default_connections = 20'000;
+inline constexpr std::size_t least_progress_of_clients = 16 * 1024;  // in a minute: 2.2 kbit/s
 
 // Every limit has a name (P11). Time-outs of transfers are idle times, never totals: a slow large one is not cut.
 struct Limits {
@@ -39,6 +40,9 @@ struct Limits {
   io::Duration idle_timeout = std::chrono::seconds(120);     // between requests
   io::Duration transfer_timeout = std::chrono::seconds(60);  // without a byte moving in either direction
   io::Duration drain_timeout = std::chrono::seconds(30);     // stop(): requests under way may finish
+  // Bytes of a request's body that give its sender transfer_timeout anew, lest a byte a minute hold a connection for
+  // ever. Only waits for the sender count, not the time in which the handler does not read.
+  std::size_t least_progress = 0;  // 0: any byte does
 };
 
 struct TlsFiles {

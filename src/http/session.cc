@@ -208,7 +208,8 @@ io::Task<bool> Session::exchange() {
                                .length = request.content_length.value_or(0),
                                .chunked = request.chunked,
                                .until_close = false,
-                               .expects_continue = head->expect_continue});
+                               .expects_continue = head->expect_continue,
+                               .least_progress = channel_.limits().least_progress});
   request.body = &body;
   Response response = co_await call_handler(request);
 

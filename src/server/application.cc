@@ -255,6 +255,7 @@ Result<void> Application::listen() {
   options.port = config_.http.port;
   options.tls = config_.http.tls;
   options.limits.transfer_timeout = config_.http.transfer_timeout;
+  options.limits.least_progress = http::least_progress_of_clients;
   options.limits.connections = limits_.connections;
   options.limits.connections_per_client = limits_.connections_per_client;
   options.traffic = &traffic_;

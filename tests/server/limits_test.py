@@ -5,6 +5,7 @@ import http.client
 import json
 import pathlib
 import re
+import select
 import socket
 import sys
 import threading
@@ -184,6 +185,19 @@ class Greedy(ht.TestCase):
         status = pathlib.Path(f'/proc/{server.process.pid}/status').read_text()
         peak = int(next(line for line in status.splitlines() if line.startswith('VmHWM')).split()[1])
         self.assertLess(peak, 256 * 1024, 'KiB')
+
+
+class Trickle(ht.TestCase):
+    def test_a_body_that_trickles_is_cut_and_told_why(self):
+        server = self.server(config={'http': {'readTimeout': '2s', 'writeTimeout': '2s'}})
+        location = server.request('POST', f'/v2/{NAME}/blobs/uploads/').headers['Location']
+        with socket.create_connection(('127.0.0.1', server.port), timeout=PATIENCE) as wire:
+            wire.sendall(f'PATCH {location} HTTP/1.1\r\nHost: x\r\nContent-Length: 9999\r\n\r\nx'.encode())
+            end = time.monotonic() + PATIENCE
+            while not select.select([wire], [], [], 0.2)[0]:
+                self.assertLess(time.monotonic(), end, 'it holds its connection')
+                wire.sendall(b'x')
+            self.assertIn(b'comes too slowly', wire.recv(4096))
 
 
 if __name__ == '__main__':
