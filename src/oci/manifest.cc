@@ -57,6 +57,31 @@ Result<void> check_structure(const element& value, std::size_t depth) {
   return {};
 }
 
+// Whether Go's encoding/json takes `key` for the field `name`, which has no k: it folds case, by Unicode's rules.
+bool folds_to(std::string_view key, std::string_view name) {
+  constexpr std::string_view long_s = "\u017f";
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
+  for (const char letter : name) {
+    const bool is_long = lower(letter) == 's' && key.starts_with(long_s);
+    if (!is_long && (key.empty() || lower(key.front()) != lower(letter))) return false;
+    key.remove_prefix(is_long ? long_s.size() : 1);
+  }
+  return key.empty();
+}
+
+// Most clients are written in Go: to them "Layers" beside "layers" is the same key twice, and they would pull what was
+// never looked at here.
+Result<void> check_spelling(const object& from, std::initializer_list<std::string_view> names, std::string_view where) {
+  for (const auto& member : from) {
+    for (const std::string_view name : names) {
+      if (member.key == name || !folds_to(member.key, name)) continue;
+      return refuse(std::string(where) + " has the key \"" + std::string(member.key) +
+                    "\", which some clients take for \"" + std::string(name) + "\"; spell it so, once");
+    }
+  }
+  return {};
+}
+
 // The member, or nothing when it is absent or null.
 std::optional<element> find(const object& from, std::string_view key) {
   element value;
@@ -100,6 +125,7 @@ bool is_media_type(std::string_view text) {
 Result<Descriptor> descriptor_of(const element& value, const std::string& where) {
   object members;
   if (value.get(members) != simdjson::SUCCESS) return refuse(where + " must be an object (a descriptor)");
+  HANSA_CHECK(check_spelling(members, {"mediaType", "digest", "size"}, where));
   Descriptor descriptor;
   HANSA_TRY(descriptor.media_type, text_of(members, "mediaType", where + "."));
   if (descriptor.media_type.empty()) return refuse(where + ".mediaType is missing");
@@ -182,6 +208,7 @@ Result<void> fill_index(const object& body, Manifest& manifest) {
 }
 
 Result<void> check_head(const object& body, std::string_view type) {
+  HANSA_CHECK(check_spelling(body, {"mediaType", "config", "layers", "manifests", "subject"}, "it"));
   const auto version = find(body, "schemaVersion");
   if (!version) return refuse("schemaVersion is missing; it must be 2");
   std::uint64_t number = 0;

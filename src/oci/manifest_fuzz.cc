@@ -1,17 +1,54 @@
-// Manifests are whatever a client sends: parsing ends, never crashes, and what it accepts is within the limits.
+// Manifests are whatever a client sends: parsing ends, never crashes, and in what it accepts a second parser, which
+// like those of Go's clients minds no case in keys, finds the same references. Collection keeps only these.
+#include <algorithm>
 #include <cstdint>
+#include <nlohmann/json.hpp>
+#include <set>
 
 #include "base/assert.h"
 #include "oci/manifest.h"
 
+namespace {
+
+using Json = nlohmann::json;
+using Digests = std::multiset<std::string>;
+
+bool is_key(std::string_view key, std::string_view name) {
+  return std::ranges::equal(key, name, [](char a, char b) { return (a | ('a' - 'A')) == b; });
+}
+
+void add_digest(const Json& descriptor, Digests& out) {
+  for (const auto& [key, value] : descriptor.items()) {
+    if (is_key(key, "digest")) out.insert(value.get<std::string>());
+  }
+}
+
+Digests seen_by_clients(const Json& body) {
+  Digests out;
+  for (const auto& [key, value] : body.items()) {
+    if (is_key(key, "config")) add_digest(value, out);
+    if (!is_key(key, "layers") && !is_key(key, "manifests")) continue;
+    for (const Json& descriptor : value) add_digest(descriptor, out);
+  }
+  return out;
+}
+
+}  // namespace
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace hansa::oci;
-  const auto body = std::as_bytes(std::span(data, size));
-  for (const auto type : {media_type::image_manifest, media_type::image_index, media_type::docker_manifest}) {
-    const auto parsed = parse_manifest(type, body);
+  for (const auto type :
+       {media_type::image_manifest, media_type::image_index, media_type::docker_manifest, media_type::docker_list}) {
+    const auto parsed = parse_manifest(type, std::as_bytes(std::span(data, size)));
     if (!parsed) continue;
-    HANSA_ASSERT(parsed->blobs.size() + parsed->foreign.size() + parsed->children.size() <= max_references + 1,
-                 "no more references than the limit and a config");
+    Digests seen;
+    for (const auto* list : {&parsed->blobs, &parsed->foreign, &parsed->children}) {
+      for (const Descriptor& descriptor : *list) seen.insert(descriptor.digest.text());
+    }
+    HANSA_ASSERT(seen.size() <= max_references, "no more references than the limit");
+    const Json body = Json::parse(data, data + size, nullptr, false);
+    HANSA_ASSERT(body.is_object(), "what is accepted is JSON to others too");
+    HANSA_ASSERT(seen == seen_by_clients(body), "clients pull what the registry keeps");
   }
   return 0;
 }

@@ -201,6 +201,16 @@ TEST(Manifest, RefusesDuplicateKeysAtEveryDepth) {
   expect_refused(image(rest + R"(,"\u006cayers":[])"), "occurs twice");
 }
 
+TEST(Manifest, RefusesKeysThatClientsInGoTakeForOthers) {
+  const std::string rest = R"("config":)" + config + R"(,"layers":[])";
+  for (const std::string key : {"Layers", "MANIFESTS", R"(layer\u017f)", "mediatype", "Subject", "conFig"}) {
+    expect_refused(image(rest + ",\"" + key + "\":[" + layer + "]"), "which some clients take for");
+  }
+  const std::string two_faced = descriptor(media_type::image_config, hex_a, R"(,"Digest":")" + hex_b + "\"");
+  expect_refused(image(R"("layers":[],"config":)" + two_faced), R"(config has the key "Digest")");
+  EXPECT_TRUE(parse(image(rest + R"(,"Layer":1,"Layers2":1,"":1,"annotations":{"Layers":"a","layers":"b"})")));
+}
+
 TEST(Manifest, RefusesDeepNesting) {
   const std::string rest = R"("config":)" + config + R"(,"layers":[],"x":)";
   const auto nested = [](std::size_t depth) { return std::string(depth, '[') + "1" + std::string(depth, ']'); };

@@ -149,7 +149,8 @@ class Content(ht.TestCase):
         index = {'schemaVersion': 2, 'manifests': [child]}
         both = {**image, 'manifests': []}
         types = {ht.OCI_MANIFEST: 'image', DOCKER_MANIFEST: 'image', ht.OCI_INDEX: 'index', DOCKER_LIST: 'index'}
-        for kind, body in (('image', image), ('index', index), ('both', both)):
+        for kind, body in (('image', image), ('index', index), ('both', both), ('both to Go', {**image, 'Manifests': [child]}),
+                           ('other layers to Go', {**image, 'Layers': [self.layer]})):
             for sent, means in types.items():
                 for said in (None, *types):
                     text = {**body, 'mediaType': said} if said else body
