@@ -1,5 +1,5 @@
-// Configurations of any content are accepted or refused with a message. Only as JSON: yaml-cpp 0.7 loops on some broken
-// input, and only an operator's own file reaches it.
+// Configurations of any content are accepted or refused with a message: a running server reads its file again
+// whenever that changes. What begins with a brace is read as JSON, all else as YAML.
 #include <cstdint>
 
 #include "base/assert.h"
@@ -7,7 +7,7 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
-  const auto parsed = hansa::server::config::parse("config.json", text);
+  const auto parsed = hansa::server::config::parse(text.starts_with('{') ? "config.json" : "config.yaml", text);
   if (!parsed) HANSA_ASSERT(!parsed.error().message.empty(), "a refusal says why");
   return 0;
 }

@@ -263,6 +263,11 @@ TEST(Config, yaml_mistakes_are_named) {
   EXPECT_THAT(error_of("", "c.yaml"), HasSubstr("no key"));
 }
 
+TEST(Config, a_stray_comma_in_yaml_is_a_mistake_and_takes_no_memory) {
+  EXPECT_THAT(error_of(",", "c.yaml"), HasSubstr("a stray sign"));
+  EXPECT_THAT(error_of("# ours\n{storage: {rootDirectory: /d}},\n", "c.yaml"), HasSubstr("line 2"));
+}
+
 TEST(Config, bombs_are_refused) {
   std::string deep;
   for (int i = 0; i < 100'000; ++i) deep += "{\"a\":";

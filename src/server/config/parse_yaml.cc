@@ -1,4 +1,7 @@
+#include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/yaml.h>
+
+#include <sstream>
 
 #include "server/config/value.h"
 
@@ -49,15 +52,52 @@ Result<Value> convert(const YAML::Node& node, std::size_t depth, std::size_t& co
   return map;
 }
 
+// On some broken input, a stray comma for one, yaml-cpp 0.7 takes nothing and tells of empty documents without end. So
+// a text is gone through within bounds before a tree is made of it. Throwing is the only way to stop that parser.
+class Bounds final : public YAML::EventHandler {
+ public:
+  void OnDocumentStart(const YAML::Mark& mark) override {
+    if (++documents_ > 1) throw YAML::ParserException(mark, "more than one document in the file, or a stray sign");
+  }
+  void OnNull(const YAML::Mark& mark, YAML::anchor_t) override { count(mark); }
+  void OnAlias(const YAML::Mark& mark, YAML::anchor_t) override { count(mark); }
+  void OnScalar(const YAML::Mark& mark, const std::string&, YAML::anchor_t, const std::string&) override {
+    count(mark);
+  }
+  void OnSequenceStart(const YAML::Mark& mark, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {
+    count(mark);
+  }
+  void OnMapStart(const YAML::Mark& mark, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {
+    count(mark);
+  }
+  void OnSequenceEnd() override {}
+  void OnMapEnd() override {}
+  void OnDocumentEnd() override {}
+
+ private:
+  void count(const YAML::Mark& mark) {
+    if (++nodes_ > 2 * max_config_values) throw YAML::ParserException(mark, "too many values");  // keys count here
+  }
+
+  std::size_t documents_ = 0;
+  std::size_t nodes_ = 0;
+};
+
+YAML::Node load_within_bounds(const std::string& text) {
+  std::istringstream stream(text);
+  YAML::Parser parser(stream);
+  Bounds bounds;
+  while (parser.HandleNextDocument(bounds)) {
+  }
+  return YAML::Load(text);
+}
+
 }  // namespace
 
 Result<Value> parse_yaml(std::string_view text) {
   try {
-    const std::vector<YAML::Node> documents = YAML::LoadAll(std::string(text));
-    if (documents.empty()) return Value{};
-    if (documents.size() > 1) return bad(documents[1].Mark(), "more than one document in the file");
     std::size_t count = 0;
-    return convert(documents.front(), 0, count);
+    return convert(load_within_bounds(std::string(text)), 0, count);
   } catch (const YAML::Exception& error) {
     return bad(error.mark, error.msg);
   }
