@@ -17,6 +17,7 @@ endfunction()
 
 hansa_python_test("house: rooms" COMMAND tools/check_rooms.py RELEASE_ONLY)
 hansa_python_test("house: tidy" COMMAND tools/tidy.py RELEASE_ONLY)
+hansa_python_test("house: long runs" COMMAND tools/long_runs_test.py RELEASE_ONLY)
 add_test(NAME "house: format" WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
          COMMAND sh -c "find src sim tests bench -name '*.h' -o -name '*.cc' | xargs clang-format-19 --dry-run -Werror")
 set_tests_properties("house: format" PROPERTIES LABELS "release-only")

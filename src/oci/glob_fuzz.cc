@@ -1,6 +1,7 @@
 // Globs: compiling and matching end quickly, whatever the pattern. The first line is the pattern, the rest the name.
 #include <cstdint>
 
+#include "base/assert.h"
 #include "oci/glob.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -8,6 +9,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto line = text.find('\n');
   if (line == std::string_view::npos) return 0;
   const auto glob = hansa::oci::Glob::compile(text.substr(0, line));
-  if (glob) static_cast<void>(glob->matches(text.substr(line + 1)));
+  if (!glob) return 0;
+  const std::string_view name = text.substr(line + 1);
+  const bool matches = glob->matches(name);
+  const bool plain = glob->text().find_first_of("*?[]{}\\") == std::string::npos;
+  if (plain) HANSA_ASSERT(matches == (name == glob->text()), "a plain name gives rights to that name alone");
   return 0;
 }
