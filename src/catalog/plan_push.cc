@@ -137,15 +137,9 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const o
   if (put.if_match && (digest == nullptr || *digest != *put.if_match)) {
     return not_as_expected("tag " + tag.text() + " does not show " + put.if_match->text());
   }
+  if (put.may_put_tag) HANSA_CHECK(put.may_put_tag(tag, digest));
   const std::string key = keys::tag(put.repository, tag);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));  // also of an invisible one
-  const auto allowed = put.may_put_tag ? put.may_put_tag(tag, digest) : Result<void>();
-  if (!allowed) {
-    // A push whose answer was lost is repeated by who may create tags and not move them: it shows this already.
-    if (digest == nullptr || *digest != put.digest || !put.may_put_tag(tag, nullptr)) return allowed;
-    draft.same(key, mod);
-    return {};
-  }
   TagRecord record;
   record.operation = planning.operation;
   record.digest = put.digest;

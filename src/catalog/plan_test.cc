@@ -284,26 +284,6 @@ TEST(Plans, RightsAndPreconditionsSeeWhatEachTagShows) {
   bed.must(plan);
 }
 
-// Who may create tags and not move them repeats a push whose answer was lost.
-TEST(Plans, ATagThatShowsWhatIsPushedAlreadyNeedsNoRightToMoveIt) {
-  Bed bed;
-  bed.link("app", "layer");
-  bool may_create = true;
-  const auto putting = [&may_create, &bed](const std::string& id) {
-    auto put = bed.push("app", id, image({"layer"}), {"a"});
-    put.may_put_tag = [&may_create](const oci::Tag&, const oci::Digest* current) -> Result<void> {
-      if (current != nullptr || !may_create) return make_error(ErrorCode::denied, "may not");
-      return {};
-    };
-    return [put](const Planning& p) { return plan_put_manifest(p, put); };
-  };
-  bed.must(putting("m1"));
-  bed.must(putting("m1"));
-  EXPECT_EQ(bed.refusal(putting("m2")), ErrorCode::denied);
-  may_create = false;
-  EXPECT_EQ(bed.refusal(putting("m1")), ErrorCode::denied);
-}
-
 // Pushed again between the decision and its commit.
 TEST(Plans, ATagOfASubjectThatIsThereAgainStays) {
   Bed bed;
