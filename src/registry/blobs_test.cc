@@ -119,15 +119,32 @@ TEST_F(BlobsTest, APusherIsToldToUploadWhatIsLostAndAPullerIsNot) {
 }
 
 // Bytes that cannot be had now are no reason to say that the blob does not exist.
+void lose_file(Bed& bed, const std::string& content) {
+  bed.stop();
+  const std::string hex = digest(content).hex();
+  EXPECT_TRUE(bed.disk.remove("/data/blobs/sha256/" + hex.substr(0, 2) + "/" + hex));
+  bed.start();
+}
+
 TEST_F(BlobsTest, MissingFileIsUnavailableAndAPushHealsIt) {
   bed.push_image("team/app", "v1", {"layer"});
-  bed.stop();
-  const std::string hex = digest("layer").hex();
-  ASSERT_TRUE(bed.disk.remove("/data/blobs/sha256/" + hex.substr(0, 2) + "/" + hex));
-  bed.start();
+  lose_file(bed, "layer");
   EXPECT_TRUE(fails_with(get(bed.alice(), "team/app", digest("layer")), ErrorCode::unavailable, Subject::blob));
   bed.push_blob("team/app", "layer");
   EXPECT_EQ(bed.pull_blob("team/app", digest("layer")), "layer");
+}
+
+// The push that was to heal it lost its session, as after a failed fsync, and its client sends the PUT again.
+TEST_F(BlobsTest, ALinkWithoutBytesDoesNotAnswerForAnUploadThatIsGone) {
+  const auto repository = name("team/app");
+  bed.push_image("team/app", "v1", {"layer"});
+  lose_file(bed, "layer");
+  const auto session = bed.run(bed.registry().begin_upload(bed.alice(), repository, oci::Algorithm::sha256))->session;
+  ASSERT_TRUE(bed.run(bed.registry().cancel_upload(bed.alice(), repository, session)));
+  io::MemorySource body(as_bytes(std::string_view("layer")));
+  const auto again =
+      bed.run(bed.registry().finish_upload(bed.alice(), repository, session, std::nullopt, body, digest("layer")));
+  EXPECT_TRUE(fails_with(again, ErrorCode::unavailable, Subject::blob));
 }
 
 }  // namespace

@@ -339,12 +339,18 @@ io::Task<Result<bool>> Service::is_done(const oci::RepositoryName& repository, s
   if (!digest) co_return false;
   // What needs no renewal is not asked of the store, and the view may show a blob that was deleted since (P8).
   HANSA_CO_CHECK(co_await catalog_.barrier());
-  catalog::Planner plan = [repository, of = *std::move(digest)](const catalog::Planning& planning) {
+  catalog::Planner plan = [repository, of = *digest](const catalog::Planning& planning) {
     return plan_renew_blob(planning, repository, of);
   };
   auto renewed = co_await catalog_.submit(std::move(plan));
   if (!renewed && renewed.error().code != ErrorCode::not_found) co_return std::move(renewed).error();
-  co_return renewed.has_value();
+  if (!renewed) co_return false;
+  // The upload may have been the one that was to heal it: a 201 speaks of bytes (P1).
+  HANSA_CO_TRY(const bool there, co_await has_bytes(*digest));
+  if (there) co_return true;
+  co_return make_error(
+      ErrorCode::unavailable, Subject::blob,
+      "this upload is over, and the bytes of " + digest->text() + " cannot be had now; begin a new one");
 }
 
 // Verified and synced here, and there at the same time.
