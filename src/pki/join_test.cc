@@ -78,6 +78,14 @@ TEST_F(JoinTest, AJoinUrlCarriesAddressTokenAndFingerprint) {
   EXPECT_EQ(url->token, token());
 }
 
+TEST_F(JoinTest, AnExpiryBeyondTheEndsOfTheClockStaysOnItsSideOfNow) {
+  const auto expiry = [this](const std::string& seconds) {
+    return parse_join_url("hansa://a:1/#1." + seconds + "." + fingerprint + "." + fingerprint).value().expiry;
+  };
+  EXPECT_GT(expiry("9999999999"), now);
+  EXPECT_LT(expiry("-9999999999"), now);
+}
+
 TEST_F(JoinTest, AnythingElseIsNoJoinUrl) {
   const std::string good = token();
   for (const std::string& url :

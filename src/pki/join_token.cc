@@ -1,5 +1,6 @@
 #include "pki/join_token.h"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 
@@ -62,6 +63,11 @@ std::int64_t seconds(io::WallTime time) {
   return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
 }
 
+// A wall time ends in the year 2262; a token may say anything.
+io::WallTime nearest_time(std::int64_t since_1970) {
+  return io::WallTime(std::chrono::seconds(std::clamp<std::int64_t>(since_1970, 0, seconds(io::WallTime::max()))));
+}
+
 }  // namespace
 
 std::string make_join_token(std::string_view secret, std::string_view fingerprint, std::uint64_t generation,
@@ -101,7 +107,7 @@ Result<JoinUrl> parse_join_url(std::string_view url) {
   return JoinUrl{.address = std::string(address),
                  .fingerprint = std::string(parts->fingerprint),
                  .token = std::string(token),
-                 .expiry = io::WallTime(std::chrono::seconds(parts->expiry))};
+                 .expiry = nearest_time(parts->expiry)};
 }
 
 Result<void> check_join_token(std::string_view token, std::string_view secret, std::string_view fingerprint,
