@@ -103,14 +103,6 @@ def run(pulls, seconds):
                     left -= 1
 
 
-def resident(pid, what):
-    """VmRSS or VmHWM, bytes."""
-    for line in pathlib.Path(f'/proc/{pid}/status').read_text().splitlines():
-        if line.startswith(what + ':'):
-            return int(line.split()[1]) * 1024
-    raise AssertionError(f'no {what} of process {pid}')
-
-
 class ColdPull(ct.SharedCluster):
     options = {'nodes': 2, 'extra': {'cluster': {'route': 'local'}}}
 
@@ -154,11 +146,11 @@ class ColdPull(ct.SharedCluster):
         client.metrics()
         pulls = [Pull(client, 'cold/many', digest, checked=n < CHECKED) for n in range(PULLS)]
         pid = self.lacking.pid
-        idle = resident(pid, 'VmRSS')
+        idle = ct.ht.resident(pid, 'VmRSS')
         pathlib.Path(f'/proc/{pid}/clear_refs').write_text('5')  # begins VmHWM anew
         began = time.monotonic()
         run(pulls, 600)
-        took, most = time.monotonic() - began, resident(pid, 'VmHWM')
+        took, most = time.monotonic() - began, ct.ht.resident(pid, 'VmHWM')
         bad = [verdict for verdict in (pull.verdict() for pull in pulls) if verdict]
         after = ct.Node(self.lacking.url, 30.0).metrics()
         blobs, fetched = (after[name] - before[name] for name in ('hansa_fetched_blobs', 'hansa_fetched_bytes'))

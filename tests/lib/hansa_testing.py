@@ -36,11 +36,23 @@ OCI_LAYER = 'application/vnd.oci.image.layer.v1.tar+gzip'
 OCTETS = {'Content-Type': 'application/octet-stream'}  # of blobs
 ALL_ACTIONS = ['read', 'create', 'update', 'delete']
 
+# A broken invariant is a finding for tools/sanitized too. Said here and not there: unit tests break some on purpose.
+os.environ.update({name: os.environ.get(name, '') + ' handle_abort=1'
+                   for name in ('ASAN_OPTIONS', 'UBSAN_OPTIONS', 'TSAN_OPTIONS')})
+
 
 def is_sanitized():
     """Whether the binary is of a sanitizer build, which keeps freed memory: its size says nothing of the product's."""
     data = BINARY.read_bytes()
     return b'__asan_init' in data or b'__tsan_init' in data
+
+
+def resident(pid, what):
+    """VmRSS or VmHWM, bytes."""
+    for line in pathlib.Path(f'/proc/{pid}/status').read_text().splitlines():
+        if line.startswith(what + ':'):
+            return int(line.split()[1]) * 1024
+    raise AssertionError(f'no {what} of process {pid}')
 
 
 def free_port():

@@ -90,8 +90,7 @@ class Hostile(ht.TestCase):
         self.honest.join(PATIENCE)
         self.assertIsNone(self.honest.problem)
         self.assertIsNone(self.target.process.poll(), 'the server has ended')
-        status = pathlib.Path(f'/proc/{self.target.process.pid}/status').read_text()
-        peak = int(next(line for line in status.splitlines() if line.startswith('VmHWM')).split()[1])
+        peak = ht.resident(self.target.process.pid, 'VmHWM') // 1024
         print(f'peak {peak // 1024} MiB, {self.honest.count} honest requests meanwhile', file=sys.stderr)
         if not ht.is_sanitized():
             self.assertLess(peak, MEMORY_BAR)
