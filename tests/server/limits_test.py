@@ -182,8 +182,7 @@ class Greedy(ht.TestCase):
             self.dial(server, GREEDY).sendall(hc.request(f'GET /v2/{NAME}/tags/list HTTP/1.1'))
         ht.wait_for(lambda: self.ask(server, GREEDY, path=f'/v2/{NAME}/tags/list').status == 429, PATIENCE, 'no more are made')
         self.assertEqual(self.ask(server, HONEST, path=f'/v2/{NAME}/tags/list').status, 200)
-        if not ht.is_sanitized():
-            self.assertLess(ht.resident(server.process.pid, 'VmHWM'), 256 * 1024 * 1024)
+        self.assertLess(ht.resident(server.process.pid, 'VmHWM'), 256 * 1024 * 1024)
 
 
 class Trickle(ht.TestCase):
