@@ -11,6 +11,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import socket
@@ -178,6 +179,11 @@ class Server:
 
     def log(self):
         return self.log_file.read_text() if self.log_file.exists() else ''
+
+    def troubles(self):
+        """The last warnings and errors of the log, and whatever else is no routine: under load its end has none."""
+        routine = re.compile(r'"level":"(info|debug)"')
+        return '\n'.join([line for line in self.log().splitlines() if not routine.search(line)][-40:])
 
     def connect(self, timeout=60):
         if self.tls:

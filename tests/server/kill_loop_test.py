@@ -432,7 +432,7 @@ class KillLoop(ht.TestCase):
             client.join(60)
             self.assertFalse(client.is_alive(), 'a client hangs after the kill')
             if client.problem:
-                raise AssertionError(f'cycle {cycle}, seed {SEED}: {client.problem!r}\n{server.log()[-4000:]}')
+                raise AssertionError(f'cycle {cycle}, seed {SEED}: {client.problem!r}\n{server.troubles()}')
             self.assertGreaterEqual(client.ended[0], asked, f'cut off while the server lived: {client.ended[1]!r}')
         journal.close(killed)
         return clients, killed
@@ -460,7 +460,7 @@ class KillLoop(ht.TestCase):
             check.run()
             if check.losses or check.broken:
                 self.fail('\n'.join([f'cycle {cycle}, seed {SEED}:', *check.losses, *check.broken,
-                                     server.log()[-4000:]]))
+                                     server.troubles()]))
             journal.settle(check.tags)
         server.stop()
         collected = sum(int(n) for n in re.findall(r'"files":"?(\d+)', server.log()))

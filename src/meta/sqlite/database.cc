@@ -20,7 +20,7 @@ Error sqlite_error(sqlite3* connection, int code, std::string_view doing) {
     message += " (a page of the database is damaged)";
   } else if (code == SQLITE_FULL) {
     kind = ErrorCode::out_of_space;
-  } else if (code == SQLITE_BUSY || code == SQLITE_LOCKED) {
+  } else if (code == SQLITE_BUSY || code == SQLITE_LOCKED || code == SQLITE_PROTOCOL) {
     kind = ErrorCode::unavailable;
   } else if (code == SQLITE_CONSTRAINT || code == SQLITE_ERROR || code == SQLITE_MISUSE) {
     kind = ErrorCode::internal;

@@ -294,10 +294,11 @@ int current_time(sqlite3_vfs* vfs, sqlite3_int64* out) {
   return SQLITE_OK;
 }
 
-// SQLite sleeps only to try a lock again.
-int wait_a_little(sqlite3_vfs* vfs, int microseconds) {
-  of(vfs).wait_for_unlock(microseconds);
-  return microseconds;
+// Between two tries of a lock, and never less than it asks for: SQLite counts tries, not time. Readers that were woken
+// by each other's releases would use theirs up while the holder has no processor.
+int wait_a_little(sqlite3_vfs*, int microseconds) {
+  sqlite3_vfs* system = sqlite3_vfs_find(nullptr);
+  return system->xSleep(system, microseconds);
 }
 
 int last_error(sqlite3_vfs*, int, char*) {
@@ -334,14 +335,8 @@ std::shared_ptr<Vfs::PathState> Vfs::state_of(const std::string& path) {
   const std::lock_guard guard(mutex_);
   auto& known = states_[path];
   auto state = known.lock();
-  if (!state) known = state = std::make_shared<PathState>(*this);
+  if (!state) known = state = std::make_shared<PathState>();
   return state;
-}
-
-void Vfs::wait_for_unlock(int microseconds) {
-  std::unique_lock lock(sleeping_);
-  // Returning early, or late because the release came first, only moves the next try.
-  unlocked_.wait_for(lock, std::chrono::microseconds(microseconds));
 }
 
 Result<bool> Vfs::settle(const std::string& path) {

@@ -14,7 +14,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -50,10 +49,6 @@ class Vfs {
   bool met_damage() const { return met_damage_; }
   void note_damage() { met_damage_ = true; }
 
-  // A lock was released; wait_for_unlock() returns then, or after `microseconds`.
-  void unlocked() { unlocked_.notify_all(); }
-  void wait_for_unlock(int microseconds);
-
  private:
   io::Disk& disk_;
   io::Clock& clock_;
@@ -61,8 +56,6 @@ class Vfs {
   std::unique_ptr<sqlite3_vfs> vfs_;
   std::mutex mutex_;
   std::map<std::string, std::weak_ptr<PathState>> states_;
-  std::mutex sleeping_;
-  std::condition_variable unlocked_;
   std::atomic<bool> met_damage_ = false;
 };
 

@@ -57,7 +57,6 @@ void Vfs::PathState::unlock(const void* owner, int level) {
   } else if (auto held = levels_.find(owner); held != levels_.end()) {
     held->second = std::min(held->second, level);
   }
-  vfs_.unlocked();
 }
 
 bool Vfs::PathState::reserved() const {
@@ -104,7 +103,6 @@ void Vfs::PathState::unlock_shm(const void* owner, int first, int count, bool ex
       slot.shared.erase(held);
     }
   }
-  vfs_.unlocked();
 }
 
 void Vfs::PathState::unmap(const void* owner, bool forget) {

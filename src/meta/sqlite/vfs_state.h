@@ -3,7 +3,6 @@
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -19,8 +18,6 @@ namespace hansa::meta::sqlite {
 std::uint64_t page_sum(ConstBytes bytes, std::uint64_t seed);
 
 struct Vfs::PathState {
-  explicit PathState(Vfs& owner) : vfs_(owner) {}
-
   // SQLite's five lock levels (SQLITE_LOCK_NONE...EXCLUSIVE). `owner` is the handle. Return SQLite result codes.
   int lock(const void* owner, int level);
   void unlock(const void* owner, int level);
@@ -31,10 +28,6 @@ struct Vfs::PathState {
   int lock_shm(const void* owner, int first, int count, bool exclusive);
   void unlock_shm(const void* owner, int first, int count, bool exclusive);
   void unmap(const void* owner, bool forget);
-
-  // The file was created and its folder was not synced since. Of the path, not of the handle: any connection may be
-  // the one that creates the file, and any may be the first to sync it.
-  std::atomic<bool> new_name = false;
 
   // Sums of WAL pages by file offset.
   void remember(std::uint64_t offset, ConstBytes page);
@@ -48,7 +41,6 @@ struct Vfs::PathState {
     const void* exclusive = nullptr;
     std::map<const void*, int> shared;
   };
-  Vfs& vfs_;
   mutable std::mutex mutex_;
   std::map<const void*, int> levels_;  // level of each handle that holds one
   std::vector<std::unique_ptr<char[]>> regions_;

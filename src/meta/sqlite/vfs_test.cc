@@ -1,0 +1,42 @@
+// Connections of one process that meet at the locks of the log's index.
+#include "meta/sqlite/vfs.h"
+
+#include <gtest/gtest.h>
+
+#include <future>
+
+#include "meta/sqlite/database_impl.h"
+#include "meta/sqlite/testing/beds.h"
+#include "meta/sqlite/vfs_state.h"
+
+namespace hansa::meta::sqlite::testing {
+namespace {
+
+// On a busy machine a writer loses its processor amidst a change of the index, while other readers try and let go.
+TEST(VfsLocks, AReaderOutwaitsAStalledWriterHoweverManyOtherLocksAreReleased) {
+  constexpr int checkpoint_lock = 1;  // https://sqlite.org/walformat.html, "WAL Locks"
+  constexpr int first_read_lock = 3;
+  constexpr int read_locks = 5;
+  constexpr int releases = 500;  // SQLite tries a hundred times
+  sim::RealRig rig;
+  Vfs vfs(rig.disk(), rig.clock());
+  DatabaseOptions options;
+  options.path = rig.folder() + "/meta.db";
+  const auto writer = RealConnection::open(vfs, options, RealConnection::Role::writer).value();
+  ASSERT_TRUE(writer->execute("CREATE TABLE t(x)"));
+  const auto reader = RealConnection::open(vfs, options, RealConnection::Role::reader).value();
+  const auto locks = vfs.state_of(options.path);
+
+  ASSERT_EQ(locks->lock_shm(this, first_read_lock, read_locks, true), 0);
+  auto reading = std::async(std::launch::async, [&] { return reader->execute("SELECT * FROM t"); });
+  for (int i = 0; i < releases && reading.wait_for(std::chrono::microseconds(20)) == std::future_status::timeout; ++i) {
+    EXPECT_EQ(locks->lock_shm(this, checkpoint_lock, 1, true), 0);
+    locks->unlock_shm(this, checkpoint_lock, 1, true);
+  }
+  locks->unlock_shm(this, first_read_lock, read_locks, true);
+  const auto read = reading.get();
+  EXPECT_TRUE(read) << describe(read.error());
+}
+
+}  // namespace
+}  // namespace hansa::meta::sqlite::testing
