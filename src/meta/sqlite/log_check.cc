@@ -112,14 +112,16 @@ class Walk {
     const bool salted = frame.salts == salts_;
     const Sum own = sum_of(before_.front(), bytes);
     const bool one = before_.front() == before_.back();
-    const bool follows = salted && (own == frame.stored || (!one && sum_of(before_.back(), bytes) == frame.stored));
+    const bool summed = own == frame.stored || (!one && sum_of(before_.back(), bytes) == frame.stored);
+    const bool follows = salted && summed;
     if (misfit_ && follows && after_commit_) return true;
     before_ = {frame.stored, frame.stored};
     if (!misfit_ && !follows) {
       misfit_ = offset;
       before_.front() = own;  // the next one was summed from what this one should say, or from what it says
     }
-    after_commit_ = frame.commit && salted && !frame.may_be_torn();
+    // The sum vouches for the mark of a commit, but not for the salts, which may be what is damaged.
+    after_commit_ = frame.commit && (summed || (salted && !frame.may_be_torn()));
     return false;
   }
 

@@ -16,7 +16,8 @@
 // A log that is cut off to nothing is marked first (empty_log): a power cut amidst the truncation may leave any part of
 // a file, and the log's beginning without its end would put older pages over newer ones that the database has already.
 //
-// Not told apart: damage to the last transaction alone, which looks like one that power failure tore.
+// Not told apart: damage to the last transaction alone, which looks like one that power failure tore. So do the last
+// two together, if the frame between them is damaged and its mark of a commit is gone or lies at a sector's border.
 #pragma once
 
 #include <cstdint>

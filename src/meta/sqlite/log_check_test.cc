@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
@@ -122,7 +123,7 @@ TEST_F(LogCheck, NoFlipLosesAnAcknowledgedCommitWithoutAWord) {
     if (::testing::Test::HasFailure()) return;
     // Every byte of what is not page, and some of the pages.
     const std::size_t in_frame = at < header ? 0 : (at - header) % frame;
-    at += at < header || in_frame < 24 ? 1 : full ? 13 : 509;
+    at += at < header || in_frame < 24 ? 1 : std::min<std::size_t>(full ? 13 : 509, frame - in_frame);
   }
   EXPECT_GT(refused, tried * 9 / 10);
 }
