@@ -37,8 +37,8 @@ Result<Plan> plan_forget(const Planning& planning, std::string_view id);
 
 // The next layout, if one is due; else empty. First out goes whoever is draining or gone, then in comes an active store
 // member; one at a time, and the next when all members hold everything. Who is gone goes, and one whose drain was taken
-// back returns, at once. W = 2 once there are two members; it sinks to 1 only when the layout shrinks to one member
-// because the operator forgot the other (state gone).
+// back returns, at once; so does a live newcomer come while fewer than W members serve. W = 2 once there are two
+// members; it sinks to 1 only when the layout shrinks to one member because the operator forgot the other (state gone).
 Result<Plan> plan_layout_change(const Planning& planning, const TaskHold& task);
 
 }  // namespace hansa::catalog

@@ -27,6 +27,7 @@ class Members : public ::testing::Test {
       return Plan{meta::Commit{p.operation, {}, {{"task/layout", encode_mark(p.operation), 0}}, {}}, std::nullopt};
     });
     task = {"task/layout", bed.now().get("task/layout").value()->create};
+    bed.must(starting("n1", bed.node_record()));  // founding gives no sign of life
   }
   Planner starting(const std::string& id, const NodeRecord& record) const {
     return [id, record](const Planning& p) { return plan_node_start(p, id, record); };
@@ -102,6 +103,19 @@ TEST_F(Members, OneJoinsAtATime) {
   hold("n2");
   EXPECT_TRUE(changes());
   EXPECT_EQ(layout().members.size(), 3U);
+}
+
+// n2 died before it had marked the layout, which is never settled then.
+TEST_F(Members, ANewcomerForWhomPushesWaitJoinsAtOnce) {
+  join("n2");
+  for (const char* id : {"n3", "n4", "n5"}) bed.must(starting(id, record_of(id)));
+  end_lease("n3");
+  EXPECT_FALSE(changes());
+  end_lease("n2");
+  EXPECT_TRUE(changes());
+  EXPECT_EQ(layout().members, (std::vector<std::string>{"n1", "n2", "n4"}));
+  EXPECT_EQ(layout().write_copies, 2U);
+  EXPECT_FALSE(changes()) << "nobody waits for n5";
 }
 
 // A full disk is a reason to drain it.
@@ -206,6 +220,7 @@ TEST_F(Members, OnlyADeadMemberIsForgottenAndThenOneCopyIsEnough) {
   EXPECT_TRUE(changes());
   EXPECT_EQ(layout().members, (std::vector<std::string>{"n1"}));
   EXPECT_EQ(layout().write_copies, 1U);
+  end_lease("n1");
   EXPECT_EQ(bed.refusal(forgetting("n1")), ErrorCode::referenced);
 }
 

@@ -209,13 +209,30 @@ struct Due {  // the one change of the members
   bool at_once = false;  // whatever the others still owe
 };
 
-// Whoever is gone goes first, then comes back whose drain was taken back, then goes whoever drains, unless nobody would
-// stay; then a newcomer comes, when nobody is owed.
+bool may_join(const Member& node, const LayoutRecord& layout) {
+  return !contains(layout.members, node.id) && node.record.state == "active" && node.record.role == "store";
+}
+
+// A live member outside the layout, if too few inside can give receipts; else null. The layout is never settled if one
+// of them died before its mark (ADR 11).
+Result<const Member*> awaited_by_pushes(const Planning& planning, const std::vector<Member>& nodes,
+                                        const LayoutRecord& layout) {
+  std::uint64_t serving = 0;
+  const Member* newcomer = nullptr;
+  for (const Member& node : nodes) {
+    HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(node.id)));
+    if (alive == 0) continue;
+    if (counts_for_pushes(node.id, node.record, layout)) ++serving;
+    if (newcomer == nullptr && may_join(node, layout)) newcomer = &node;
+  }
+  return serving < layout.write_copies ? newcomer : nullptr;
+}
+
+// Whoever is gone goes first, then comes back whose drain was taken back, or comes for whom pushes wait; then goes
+// whoever drains, unless nobody would stay; then a newcomer comes, when nobody is owed.
 Result<Due> due_change(const Planning& planning, const std::vector<Member>& nodes, const LayoutRecord& layout) {
   const auto inside = [&](const Member& node) { return contains(layout.members, node.id); };
-  const auto may_come = [&](const Member& node) {
-    return !inside(node) && node.record.state == "active" && node.record.role == "store";
-  };
+  const auto may_come = [&](const Member& node) { return may_join(node, layout); };
   for (const Member& node : nodes) {
     if (inside(node) && node.record.state == "gone" && layout.members.size() > 1) return Due{&node, nullptr, true};
   }
@@ -225,12 +242,16 @@ Result<Due> due_change(const Planning& planning, const std::vector<Member>& node
     HANSA_TRY(const auto mark, planning.view.holds(node.id));
     if (mark && mark->record.disk == node.record.disk) return Due{nullptr, &node, true};
   }
+  const auto newcomer = std::ranges::find_if(nodes, may_come);
+  if (newcomer != nodes.end()) {
+    HANSA_TRY(const Member* awaited, awaited_by_pushes(planning, nodes, layout));
+    if (awaited != nullptr) return Due{nullptr, awaited, true};
+  }
   for (const Member& node : nodes) {
     if (inside(node) && node.record.state == "draining" && layout.members.size() > durable_copies) {
       return Due{&node, nullptr, false};
     }
   }
-  const auto newcomer = std::ranges::find_if(nodes, may_come);
   return newcomer == nodes.end() ? Due{} : Due{nullptr, &*newcomer, false};
 }
 
