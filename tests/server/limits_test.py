@@ -3,6 +3,7 @@
 import base64
 import http.client
 import json
+import os
 import pathlib
 import re
 import select
@@ -10,6 +11,7 @@ import socket
 import sys
 import threading
 import time
+import unittest.mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
 import hansa_testing as ht  # noqa: E402
@@ -172,15 +174,25 @@ class Greedy(ht.TestCase):
             got += len(piece)
 
     def test_long_lists_that_nobody_reads_are_bounded(self):
-        server = self.server('lists')
+        # What sanitizers keep of the past would count as the server's memory.
+        little = {'ASAN_OPTIONS': 'quarantine_size_mb=8', 'TSAN_OPTIONS': 'memory_limit_mb=200'}
+        with unittest.mock.patch.dict(os.environ, {name: f'{os.environ[name]} {more}' for name, more in little.items()}):
+            server = self.server('lists')
         body = json.dumps({'schemaVersion': 2, 'manifests': []}).encode()
         for start in range(0, 30_000, 80):
             tags = '&'.join(f'tag={number:0128d}' for number in range(start, start + 80))
             answer = server.request('PUT', f'/v2/{NAME}/manifests/{ht.sha256(body)}?{tags}', body, {'Content-Type': ht.OCI_INDEX})
             self.assertEqual(answer.status, 201, answer.body)
-        for _ in range(200):  # 5 MB each
-            self.dial(server, GREEDY).sendall(hc.request(f'GET /v2/{NAME}/tags/list HTTP/1.1'))
-        ht.wait_for(lambda: self.ask(server, GREEDY, path=f'/v2/{NAME}/tags/list').status == 429, PATIENCE, 'no more are made')
+
+        def unread():  # 5 MB
+            wire = self.dial(server, GREEDY)
+            wire.sendall(hc.request(f'GET /v2/{NAME}/tags/list HTTP/1.1'))
+            return wire
+
+        for _ in range(200):
+            unread()
+        # Those that were refused half-way may have left room for one more, again and again if it were read.
+        ht.wait_for(lambda: unread().recv(12) == b'HTTP/1.1 429', PATIENCE, 'no more are made')
         self.assertEqual(self.ask(server, HONEST, path=f'/v2/{NAME}/tags/list').status, 200)
         self.assertLess(ht.resident(server.process.pid, 'VmHWM'), 256 * 1024 * 1024)
 

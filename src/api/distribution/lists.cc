@@ -27,64 +27,58 @@ struct Wanted {
   std::string after;
 };
 
-struct Names : registry::NameList {
-  std::unique_ptr<BodyMemory::Part> memory;  // of long lists
-};
-
-// Collects pages until `wanted` is there or nothing more. `fetch(page)` gives the next one.
-template <class Fetch>
-io::Task<Result<Names>> collect(const Call& call, Wanted wanted, Fetch fetch) {
-  Names all;
-  std::size_t bytes = 0;
-  while (true) {
-    const std::size_t rest = wanted.limit - all.names.size();
-    registry::Page page{.limit = std::min(rest, registry::max_page),
-                        .after = all.names.empty() ? wanted.after : all.names.back()};
-    HANSA_CO_TRY(registry::NameList part, co_await fetch(std::move(page)));
-    // As a name of its own and in the text that is made of all: both are there in the end.
-    for (const auto& name : part.names) bytes += 2 * name.size() + 2 * sizeof(std::string);
-    if (bytes > uncounted_bytes) {
-      if (!all.memory) {
-        all.memory = std::make_unique<BodyMemory::Part>(*call.services.answers,
-                                                        http::client_network(call.request.connection.client));
-      }
-      HANSA_CO_CHECK(all.memory->grow_to(bytes));
-    }
-    std::ranges::move(part.names, std::back_inserter(all.names));
-    all.more = part.more;
-    all.stale = all.stale || part.stale;
-    if (!part.more || part.names.empty() || all.names.size() >= wanted.limit) co_return all;
-    co_await io::yield();  // a page may come without any wait, and others have waited for it
-  }
-}
-
-// ["a","b"]: no name of a repository or a tag holds what JSON escapes.
+// No name of a repository or a tag holds what JSON escapes.
 void append_names(std::string& out, const std::vector<std::string>& names) {
-  std::size_t size = out.size() + 2;
-  for (const auto& name : names) size += name.size() + 3;
-  out.reserve(size + 1);
-  out += '[';
   for (const auto& name : names) {
     HANSA_ASSERT(name.find_first_of("\"\\") == std::string::npos, "names hold no quotes");
-    if (&name != &names.front()) out += ',';
+    if (out.back() != '[') out += ',';
     out += '"';
     out += name;
     out += '"';
   }
-  out += ']';
 }
 
-http::Response names_response(std::string body, const std::string& path, const Wanted& wanted, Names list) {
-  append_names(body, list.names);
-  body += '}';
+// The answer that begins with `body` and lists pages until `wanted` is there or nothing more. `fetch(page)` gives the
+// next one, of which only the text is kept.
+template <class Fetch>
+Answer names_response(const Call& call, std::string body, std::string path, Wanted wanted, Fetch fetch) {
+  constexpr std::size_t growing = 3;  // a text and its new place of twice the size
+  std::unique_ptr<BodyMemory::Part> memory;
+  std::size_t count = 0;
+  bool more = false;
+  bool stale = false;
+  body += '[';
+  do {
+    if (count > 0) co_await io::yield();  // a page may come without any wait, and others have waited for it
+    registry::Page page{.limit = std::min(wanted.limit - count, registry::max_page), .after = wanted.after};
+    HANSA_CO_TRY(const registry::NameList part, co_await fetch(std::move(page)));
+    more = part.more;
+    stale = stale || part.stale;
+    if (part.names.empty()) break;
+    std::size_t size = body.size() + 2;
+    for (const auto& name : part.names) size += name.size() + 3;
+    if (growing * size > uncounted_bytes) {
+      if (!memory) {
+        memory = std::make_unique<BodyMemory::Part>(*call.services.answers,
+                                                    http::client_network(call.request.connection.client));
+      }
+      HANSA_CO_CHECK(memory->grow_to(growing * size));
+    }
+    body.reserve(size);
+    append_names(body, part.names);
+    count += part.names.size();
+    wanted.after = part.names.back();
+  } while (more && count < wanted.limit);
+  body += "]}";
   auto response = json_response({});
-  if (list.memory) {
-    response.body = counted_text(std::move(list.memory), std::move(body));
+  if (memory) {
+    response.body = counted_text(std::move(memory), std::move(body));
   } else {
     response.body = std::move(body);
   }
-  if (list.more && !list.names.empty()) add_next_link(response, path, wanted.limit, list.names.back());
-  return response;
+  if (more && count > 0) add_next_link(response, path, wanted.limit, wanted.after);
+  mark_stale(response, stale, call.services.metrics);
+  co_return response;
 }
 
 }  // namespace
@@ -97,13 +91,9 @@ Answer list_tags(Call& call) {
   const auto fetch = [&call](registry::Page page) {
     return call.services.registry.list_tags(call.access, call.repository, std::move(page));
   };
-  HANSA_CO_TRY(auto list, co_await collect(call, wanted, fetch));
-  const auto stale = list.stale;
   std::string body = "{\"name\":\"" + call.repository.text() + "\",\"tags\":";
-  const std::string path = "/v2/" + call.repository.text() + "/tags/list";
-  auto response = names_response(std::move(body), path, wanted, std::move(list));
-  mark_stale(response, stale, call.services.metrics);
-  co_return response;
+  std::string path = "/v2/" + call.repository.text() + "/tags/list";
+  co_return co_await names_response(call, std::move(body), std::move(path), std::move(wanted), fetch);
 }
 
 Answer list_repositories(Call& call) {
@@ -115,11 +105,7 @@ Answer list_repositories(Call& call) {
   const auto fetch = [&call](registry::Page page) {
     return call.services.registry.list_repositories(call.access, std::move(page));
   };
-  HANSA_CO_TRY(auto list, co_await collect(call, wanted, fetch));
-  const auto stale = list.stale;
-  auto response = names_response("{\"repositories\":", "/v2/_catalog", wanted, std::move(list));
-  mark_stale(response, stale, call.services.metrics);
-  co_return response;
+  co_return co_await names_response(call, "{\"repositories\":", "/v2/_catalog", std::move(wanted), fetch);
 }
 
 Answer list_referrers(Call& call) {
