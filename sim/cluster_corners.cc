@@ -1,5 +1,5 @@
 // What clients do at times: an index of parts that nothing held so far, pushes with preconditions, mounts, looks into
-// repositories where something never was, and a PUT again after its answer.
+// repositories where something never was, an upload of what was there before, and a PUT again after its answer.
 #include "io/wait.h"
 #include "sim/cluster_push_pull.h"
 
@@ -8,6 +8,7 @@ namespace {
 
 constexpr std::uint64_t pauses_in_grace = 5;       // of a build job, between its parts
 constexpr std::uint64_t longest_lead_us = 12'000;  // of one of two racing requests; about what a push takes
+constexpr io::Duration longest_awaited_grace = std::chrono::seconds(4);
 
 }  // namespace
 
@@ -84,14 +85,40 @@ io::Task<void> ClusterPushPull::mount(Client& client) {
     return registry.mount_blob(who, target, digest, from);
   };
   const auto mounted = co_await cluster_.ask<Result<bool>>(draw_member(client), std::move(ask));
-  if (!mounted || !*mounted || !**mounted) co_return;
+  if (mounted && *mounted && **mounted) co_await expect_blob(client, digest, began, "mounted");
+}
+
+// An upload has a grace time of its own, though the blob was deleted a moment ago or is about to be collected (H9).
+io::Task<void> ClusterPushPull::upload_again(Client& client) {
+  const std::string content = "of client " + std::to_string(client.number) + " alone, " + std::to_string(client.done);
+  const auto digest = sha256(content);
+  const bool ages = grace_ <= longest_awaited_grace && client.random.one_in(2);
+  const io::Duration pause = ages ? grace_ * 7 / 8 : io::Duration::zero();
+  bool goes_on = co_await push_blob(client, mounts(), content);
+  if (goes_on && ages) {
+    goes_on = (co_await io::sleep_for(pause)).has_value();
+  } else if (goes_on) {
+    Use<void> remove = [who = access(client), digest](registry::Registry& registry) {
+      return registry.delete_blob(who, mounts(), digest);
+    };
+    goes_on = happened(co_await cluster_.ask<Result<void>>(draw_member(client), std::move(remove)));
+  }
+  if (!goes_on) co_return;
+  const auto began = world_.now();
+  const bool again = co_await upload(client, mounts(), content);
+  if (!again) co_return;
+  const auto slept = co_await io::sleep_for(pause);
+  if (slept) co_await expect_blob(client, digest, began, "uploaded again");
+}
+
+io::Task<void> ClusterPushPull::expect_blob(Client& client, oci::Digest digest, io::Duration began, std::string how) {
   const std::size_t member = draw_member(client);
-  Use<registry::BlobContent> get = [who = access(client), target, digest](registry::Registry& registry) {
-    return registry.get_blob(who, target, digest);
+  Use<registry::BlobContent> get = [who = access(client), digest](registry::Registry& registry) {
+    return registry.get_blob(who, mounts(), digest);
   };
   const auto read = co_await cluster_.ask<Result<registry::BlobContent>>(member, std::move(get));
   if (!is(read, ErrorCode::not_found) || world_.now() - began >= grace_) co_return;
-  violation(client.who(member) + ": what was just mounted is not there: " + digest.text());
+  violation(client.who(member) + ": what was just " + how + " is not there: " + digest.text());
 }
 
 // Nobody can read in a repository what was never brought there.

@@ -375,6 +375,7 @@ io::Task<void> ClusterPushPull::client_loop(Client& client) {
       default: co_await push_image(client); break;
     }
     if (of_blobs_.one_in(8)) co_await pass_on(client);
+    if (of_blobs_.one_in(64)) co_await upload_again(client);
     ++client.done;
     auto slept = co_await io::sleep_for(std::chrono::milliseconds(client.random.below(pause_ms)));
     if (!slept) co_return;

@@ -92,6 +92,9 @@ class ClusterPushPull {
   io::Task<void> put_expecting(Client& client, oci::RepositoryName repository, std::string tag, oci::Digest digest,
                                std::string expected);
   io::Task<void> mount(Client& client);
+  io::Task<void> upload_again(Client& client);
+  // In mounts(), through any member, unless the grace time is over that began no earlier than `began` (P7).
+  io::Task<void> expect_blob(Client& client, oci::Digest digest, io::Duration began, std::string how);
   io::Task<void> look_elsewhere(Client& client);
   io::Task<void> finish_again(Client& client, oci::RepositoryName repository, std::string session, oci::Digest digest,
                               std::size_t member);
