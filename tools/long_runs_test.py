@@ -3,6 +3,7 @@
 import contextlib
 import io
 import pathlib
+import subprocess
 import tempfile
 import unittest
 
@@ -60,6 +61,17 @@ class LongRuns(unittest.TestCase):
         total = seeds.run([self.script('sim', SIMULATOR)], range(1, 1001), keep=kept.append)
         self.assertEqual(total.failed, 1)
         self.assertIn(kept[-1].seeds, range(250 - seeds.PART, 250))
+
+    def test_a_sanitizers_report_fails_a_run_whatever_its_command_says(self):
+        def run(text):
+            done = subprocess.run([pathlib.Path(__file__).with_name('sanitized'), self.script('test', text)],
+                                  capture_output=True, text=True)
+            return done.returncode, 'a race' in done.stderr
+
+        self.assertEqual(run('exit 0'), (0, False))
+        self.assertEqual(run('exit 8'), (8, False))
+        for name in ('ASAN', 'UBSAN', 'TSAN'):
+            self.assertEqual(run(f'to=${{{name}_OPTIONS##*log_path=}}; echo a race >"${{to%% *}}.1"'), (1, True), name)
 
 
 if __name__ == '__main__':

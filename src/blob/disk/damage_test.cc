@@ -52,7 +52,7 @@ TEST(Damage, WhicheverByteIsFlippedAScrubFindsItAndSoDoesARead) {
   DiskStoreOptions options = with(&DiskStoreOptions::verify_every, io::Duration::zero());
   options.max_quarantined = 1;
   Rig always(options);
-  Rig restarted;
+  Rig restarted(with(&DiskStoreOptions::max_quarantined, std::size_t{1}));
   std::size_t found = 0;
   for (std::uint64_t number = 0; number < blobs; ++number) {
     const std::string text = sample(1024, number);
@@ -68,11 +68,11 @@ TEST(Damage, WhicheverByteIsFlippedAScrubFindsItAndSoDoesARead) {
       harm(always, at);
       ASSERT_EQ(await(always, always.store().scrub(digest)).error().code, ErrorCode::corrupt) << at;
       found += 2;
-    }
-    for (std::uint64_t at = number % 16; at < text.size(); at += 16) {
       harm(restarted, at);
       restarted.restart();
       ASSERT_EQ(read_blob(restarted, digest).error().code, ErrorCode::corrupt) << at;
+      harm(restarted, at);
+      ASSERT_EQ(await(restarted, restarted.store().scrub(digest)).error().code, ErrorCode::corrupt) << at;
     }
   }
   EXPECT_EQ(always.corrupt().size(), found);
