@@ -30,6 +30,7 @@ MEAN_SHORT_LIFE, LONG_LIFE = 0.4, (2.0, 4.5)  # seconds between readiness and th
 GRACE = 4.0  # seconds: the smallest that the server grants
 WITHIN_GRACE = 2.5  # seconds in which a client may rely on what it was told
 CLIENTS = 6
+REST_EVERY, FILES_AT_REST, LONGEST_REST = 25, 2000, 300  # cycles; files, of which tags reach some hundred; seconds
 REPOSITORIES = ['alpha', 'beta/one', 'beta/two']
 TAGS = [f't{number}' for number in range(12)]
 CONFIG = {'storage': {'gc': True, 'gcDelay': '4s', 'gcInterval': '1s'}, 'log': {'level': 'info'}}
@@ -449,10 +450,28 @@ class KillLoop(ht.TestCase):
         server.start()
         return time.monotonic() - begun
 
+    def rest(self, server):
+        """Collection catches up. Once it is further behind than a life is long, no kill would meet it at the bytes."""
+        def files():
+            return sum(len(names) for _, _, names in os.walk(server.root / 'blobs'))
+
+        ht.wait_for(lambda: files() < FILES_AT_REST, LONGEST_REST, 'collection catches up')
+        self.collected(server)  # not under load, so it does not count
+
+    def collected(self, server):
+        """Files, since the last call; the log begins anew."""
+        count = sum(int(n) for n in re.findall(r'"files":"?(\d+)', server.log()))
+        os.truncate(server.log_file, 0)
+        return count
+
     def test_nothing_acknowledged_is_lost(self):
         server, journal, source = self.server(config=CONFIG), Journal(), random.Random(SEED)
-        slowest, busy, begun = 0.0, 0, time.monotonic()
+        slowest, busy, begun, collected = 0.0, 0, time.monotonic(), []
         for cycle in range(CYCLES):
+            if cycle and cycle % REST_EVERY == 0:
+                print(f'{cycle} cycles in {time.monotonic() - begun:.0f} s, {sum(collected)} files collected, '
+                      f'slowest start-up {slowest:.2f} s', file=sys.stderr, flush=True)
+                self.rest(server)
             clients, killed = self.live_and_die(server, journal, source, cycle)
             busy += sum(client.busy for client in clients)
             slowest = max(slowest, self.start(server, source))
@@ -462,15 +481,17 @@ class KillLoop(ht.TestCase):
                 self.fail('\n'.join([f'cycle {cycle}, seed {SEED}:', *check.losses, *check.broken,
                                      server.troubles()]))
             journal.settle(check.tags)
+            collected.append(self.collected(server))
         server.stop()
-        collected = sum(int(n) for n in re.findall(r'"files":"?(\d+)', server.log()))
         print(f'kill -9 loop: {CYCLES} cycles in {time.monotonic() - begun:.0f} s, {journal.acknowledged} acknowledged '
               f'operations, {journal.ambiguous} ambiguous, {busy} answered 503, 0 losses, 0 broken images, '
-              f'{collected} files collected, slowest start-up {slowest:.2f} s', file=sys.stderr)
+              f'{sum(collected)} files collected, slowest start-up {slowest:.2f} s', file=sys.stderr)
         self.assertLessEqual(slowest, SLOWEST_START)
         self.assertGreater(journal.acknowledged, 10 * CYCLES)
         if CYCLES >= 20:
-            self.assertGreater(collected, 0, 'collection did not take part')
+            self.assertGreater(sum(collected), 0, 'collection did not take part')
+        if CYCLES >= 4 * REST_EVERY:
+            self.assertGreater(sum(collected[CYCLES // 2:]), 0, 'collection did not take part in the second half')
         done = subprocess.run([str(ht.BINARY), 'scrub', str(server.config_file)], capture_output=True, text=True,
                               timeout=120)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
