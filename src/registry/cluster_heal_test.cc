@@ -74,17 +74,20 @@ TEST_F(ClusterHeal, WhicheverByteIsFlippedTheRightOnesAreServedAndComeBackFromAP
 
 // The default: what a process has checked it believes for a day; after a restart nothing is believed.
 TEST_F(ClusterHeal, AfterARestartWhicheverByteWasFlippedIsFound) {
-  const auto flip_each_of = [this](const std::string& text, const char* end) {
-    push_everywhere(text);
-    const auto wanted = digest(text);
-    for (std::uint64_t at = 0; at < file_size("n2", wanted, end); ++at) {
-      flip("n2", wanted, at, end);
+  // Of one size, so that one restart serves a byte of each.
+  const auto flip_each_of = [this](const std::vector<std::string>& texts, const char* end) {
+    for (const auto& text : texts) push_everywhere(text);
+    for (std::uint64_t at = 0; at < file_size("n2", digest(texts.front()), end); ++at) {
+      for (const auto& text : texts) flip("n2", digest(text), at, end);
       restart("n2", 24h);
-      ASSERT_EQ(bed["n2"].pull_blob("team/app", wanted), text) << at << end;
+      for (const auto& text : texts) ASSERT_EQ(bed["n2"].pull_blob("team/app", digest(text)), text) << at << end;
     }
   };
-  for (std::size_t i = 0; i < blobs_to_flip(); ++i) flip_each_of(kilobyte(i), "");
-  flip_each_of(two_chunks, ".crc");
+  std::vector<std::string> kilobytes;
+  for (std::size_t i = 0; i < blobs_to_flip(); ++i) kilobytes.push_back(kilobyte(i));
+  flip_each_of(kilobytes, "");
+  flip_each_of({two_chunks}, ".crc");
+  EXPECT_EQ(bed["n2"].damaged.size(), blobs_to_flip() * 1024);
 }
 
 TEST_F(ClusterHeal, DamageInAPartThatIsAskedForIsReplacedAndDamageElsewhereIsNotServed) {
