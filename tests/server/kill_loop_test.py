@@ -435,6 +435,7 @@ class KillLoop(ht.TestCase):
             if client.problem:
                 raise AssertionError(f'cycle {cycle}, seed {SEED}: {client.problem!r}\n{server.troubles()}')
             self.assertGreaterEqual(client.ended[0], asked, f'cut off while the server lived: {client.ended[1]!r}')
+        self.assertNotIn('locking protocol', server.troubles())  # a 503, which clients here put up with
         journal.close(killed)
         return clients, killed
 

@@ -178,6 +178,13 @@ class Greedy(ht.TestCase):
         little = {'ASAN_OPTIONS': 'quarantine_size_mb=8', 'TSAN_OPTIONS': 'memory_limit_mb=200'}
         with unittest.mock.patch.dict(os.environ, {name: f'{os.environ[name]} {more}' for name, more in little.items()}):
             server = self.server('lists')
+        self.leave_lists_unread(server)
+        self.assertLess(ht.resident(server.process.pid, 'VmHWM'), 256 * 1024 * 1024)
+        if ht.is_sanitized():  # once more, with all that they need to find something
+            server.stop()
+            self.leave_lists_unread(self.server('watched'))
+
+    def leave_lists_unread(self, server):
         body = json.dumps({'schemaVersion': 2, 'manifests': []}).encode()
         for start in range(0, 30_000, 80):
             tags = '&'.join(f'tag={number:0128d}' for number in range(start, start + 80))
@@ -194,7 +201,6 @@ class Greedy(ht.TestCase):
         # Those that were refused half-way may have left room for one more, again and again if it were read.
         ht.wait_for(lambda: unread().recv(12) == b'HTTP/1.1 429', PATIENCE, 'no more are made')
         self.assertEqual(self.ask(server, HONEST, path=f'/v2/{NAME}/tags/list').status, 200)
-        self.assertLess(ht.resident(server.process.pid, 'VmHWM'), 256 * 1024 * 1024)
 
 
 class Trickle(ht.TestCase):
