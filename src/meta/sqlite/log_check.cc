@@ -213,7 +213,8 @@ Result<void> empty_log(io::File& log) {
     HANSA_CHECK(log.write(0, std::as_bytes(std::span(empty_mark))));
     HANSA_CHECK(log.sync());
   }
-  return log.truncate(0);
+  HANSA_CHECK(log.truncate(0));
+  return log.sync();
 }
 
 }  // namespace hansa::meta::sqlite

@@ -38,7 +38,7 @@ enum class LogUse : std::uint8_t {
 Result<LogUse> check_log(io::File& log, io::File& database, const std::string& path);
 
 // Cuts the log off to nothing, in two durable steps: its header becomes a mark that check_log() takes for `empty` and
-// SQLite for no log, then the file is truncated. The truncation itself is not synced. Blocks.
+// SQLite for no log, then the file is truncated. Only after both may a new header take the mark's place. Blocks.
 // REQUIRES: all of it is in the database, durably.
 Result<void> empty_log(io::File& log);
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <fstream>
+#include <functional>
 #include <iterator>
 #include <span>
 
@@ -184,6 +185,20 @@ class LogCheckOfACopiedLog : public LogCheck {
     log = contents(options.database.path + "-wal");
     revision = store->snapshot().value()->revision();
   }
+  // What a disk has of the log, which was synced, if power fails right after `meanwhile`.
+  std::string left_by_power_cut(std::uint64_t seed, const std::function<void(sim::SimDisk&, io::File&)>& meanwhile) {
+    sim::World world({.seed = seed});
+    sim::SimDisk disk(world, "power");
+    auto file = disk.open("/log", io::OpenMode::create).value();
+    EXPECT_TRUE(file->write(0, as_bytes(log)) && file->sync() && disk.sync_directory("/"));
+    meanwhile(disk, *file);
+    disk.crash();
+    file = disk.open("/log", io::OpenMode::read).value();
+    std::string left(file->size().value(), '\0');
+    EXPECT_EQ(file->read(0, std::as_writable_bytes(std::span(left))).value(), left.size());
+    return left;
+  }
+
   std::string before;  // the database without what is in the log
   int next = 0;
 };
@@ -236,20 +251,26 @@ TEST_F(LogCheckOfACopiedLog, AHeaderThatWasCutIsDamageIfTheSaltsOfAFrameAreDamag
 TEST_F(LogCheckOfACopiedLog, WhateverAPowerCutLeavesOfALogThatIsCutOffPutsNothingOldBack) {
   ASSERT_LT(shown(log.substr(0, log.size() / 2 / frame * frame + header)).value_or(revision), revision)
       << "what the mark is for";
-  sim::World world({.seed = 1});
-  sim::SimDisk disk(world, "power");
-  {
-    auto file = disk.open("/log", io::OpenMode::create).value();
-    ASSERT_TRUE(file->write(0, std::as_bytes(std::span(log))) && file->sync() && disk.sync_directory("/"));
+  const std::string marked = left_by_power_cut(1, [](sim::SimDisk& disk, io::File& file) {
     disk.fail({.call = sim::Call::truncate});
-    EXPECT_FALSE(empty_log(*file));
-  }
-  disk.crash();
-  auto file = disk.open("/log", io::OpenMode::read).value();
-  std::string marked(file->size().value(), '\0');
-  ASSERT_EQ(file->read(0, std::as_writable_bytes(std::span(marked))).value(), log.size());
+    EXPECT_FALSE(empty_log(file));
+  });
+  ASSERT_EQ(marked.size(), log.size());
   for (std::size_t length = 0; length <= marked.size(); length += 1024) {
     EXPECT_EQ(shown(marked.substr(0, length)), revision) << length << " bytes are left";
+  }
+}
+
+// Seed 674 of one node's simulator: a part of the next header took the mark's place while the truncation was not on the
+// disk yet, and the start was refused over what came back.
+TEST_F(LogCheckOfACopiedLog, NothingOfALogThatWasCutOffComesBackBehindTheNextHeader) {
+  const std::string begun = with_cut_header(log, 20).substr(0, 20);
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    const std::string left = left_by_power_cut(seed, [&begun](sim::SimDisk&, io::File& file) {
+      EXPECT_TRUE(empty_log(file) && file.write(0, as_bytes(begun)));
+    });
+    EXPECT_LE(left.size(), begun.size()) << "seed " << seed;
+    EXPECT_EQ(shown(left), revision) << "seed " << seed;
   }
 }
 

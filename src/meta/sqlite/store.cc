@@ -144,8 +144,7 @@ Result<void> RealStore::check_last_log() {
   HANSA_TRY(auto database, vfs_.disk().open(options_.database.path, io::OpenMode::read));
   HANSA_TRY(const LogUse use, check_log(*log, *database, path));
   if (use == LogUse::read) return {};
-  HANSA_CHECK(empty_log(*log));
-  return log->sync();
+  return empty_log(*log);
 }
 
 Result<void> RealStore::enqueue(Waiting waiting) {
