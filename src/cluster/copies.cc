@@ -136,8 +136,8 @@ io::Task<Result<std::vector<catalog::Receipt>>> Copies::confirm(oci::Digest dige
     trouble += (trouble.empty() ? ": " : "; ") + member.id.value() + ": " + why;
   }
   co_return make_error(ErrorCode::unavailable, Subject::blob,
-                       std::to_string(receipts.size()) + " of " + std::to_string(needed + 1) + " needed copies of " +
-                           digest.text() + " can be made now; try again later" + trouble);
+                       std::to_string(receipts.size() - 1) + " of " + std::to_string(needed) + " needed copies of " +
+                           digest.text() + " on other members can be made now; try again later" + trouble);
 }
 
 io::Task<Result<catalog::Receipt>> Copies::receipt_from(MemberState member, oci::Digest digest, std::uint64_t size) {
