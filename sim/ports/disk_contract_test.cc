@@ -1,12 +1,17 @@
 // The promises of io/disk.h that hold while nothing crashes, kept by the real disk and the simulated one.
 #include <gtest/gtest.h>
 
+#include <linux/magic.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 
+#include <algorithm>
 #include <array>
 #include <thread>
 #include <vector>
 
+#include "base/memory.h"
 #include "sim/ports/contract_rigs_test.h"
 
 namespace hansa::sim {
@@ -105,6 +110,48 @@ TYPED_TEST(DiskContract, ReadsAndWritesGoToTheirOffset) {
   EXPECT_EQ(file->read(11, out).value(), 0U);
   EXPECT_EQ(file->read(1000, out).value(), 0U);
   EXPECT_EQ(file->read(0, {}).value(), 0U);
+}
+
+// Whole blocks over what is cached and behind it, then what direct I/O cannot take: by address, by offset, by length.
+TYPED_TEST(DiskContract, DirectWritesAreWritesLikeAnyOther) {
+  constexpr std::size_t block = direct_alignment;
+  struct Write {
+    std::size_t address, offset, length;
+  };
+  auto file = this->disk().open(this->path("a"), OpenMode::create_new).value();
+  std::string expected(5000, '.');
+  ASSERT_TRUE(file->write(0, as_bytes(expected)));
+  const auto memory = make_memory<block>(2 * block);
+  char letter = 'a';
+  for (const auto [address, offset, length] :
+       {Write{0, 0, 2 * block}, Write{1, block, block}, Write{0, 7, block}, Write{0, 2 * block, 9}}) {
+    std::fill_n(memory.get() + address, length, static_cast<std::byte>(letter));
+    ASSERT_TRUE(file->write_direct(offset, {memory.get() + address, length})) << letter;
+    expected.replace(offset, length, length, letter);
+    EXPECT_TRUE(this->text_of(*file) == expected) << letter;
+    ++letter;
+  }
+}
+
+TEST(RealDisk, DirectWritesLeaveThePageCacheAlone) {
+  RealRig rig;
+  auto file = rig.disk().open(rig.folder() + "/a", OpenMode::create_new).value();
+  struct statfs system{};
+  ASSERT_EQ(::fstatfs(file->descriptor(), &system), 0);
+  if (system.f_type != EXT4_SUPER_MAGIC && system.f_type != XFS_SUPER_MAGIC) GTEST_SKIP() << "neither ext4 nor XFS";
+  const auto memory = make_memory<direct_alignment>(MiB);
+  std::fill_n(memory.get(), MiB, std::byte{1});
+  const auto is_cached = [&file](off_t offset) {
+    void* const page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file->descriptor(), offset);
+    unsigned char state = 0;
+    EXPECT_EQ(::mincore(page, 1, &state), 0);
+    ::munmap(page, 1);
+    return (state & 1) != 0;
+  };
+  ASSERT_TRUE(file->write_direct(0, {memory.get(), MiB}));
+  ASSERT_TRUE(file->write(MiB, {memory.get(), MiB}));
+  EXPECT_FALSE(is_cached(0));
+  EXPECT_TRUE(is_cached(MiB)) << "the next write is an ordinary one again";
 }
 
 TYPED_TEST(DiskContract, AGapReadsAsZeros) {

@@ -1,5 +1,4 @@
-// Memory for what the kernel copies to: it begins at a multiple of 64 bytes. malloc puts large blocks 16 bytes behind
-// one, and copies to there take up to six times as long on some processors (docs/internals/one-node.md).
+// Memory that the kernel or a disk copies to and from. Not filled: what is never written takes no memory.
 #pragma once
 
 #include <cstddef>
@@ -8,17 +7,24 @@
 
 namespace hansa {
 
-inline constexpr std::align_val_t copy_alignment{64};
+// malloc puts large blocks 16 bytes behind a multiple of it, and copies to there take up to six times as long on some
+// processors (docs/internals/one-node.md).
+inline constexpr std::size_t copy_alignment = 64;
+// What direct I/O asks of addresses, offsets and lengths: a disk's largest usual block.
+inline constexpr std::size_t direct_alignment = 4096;
 
+template <std::size_t alignment>
 struct FreeMemory {
-  void operator()(std::byte* memory) const { ::operator delete[](memory, copy_alignment); }
+  void operator()(std::byte* memory) const { ::operator delete[](memory, std::align_val_t{alignment}); }
 };
 
-using Memory = std::unique_ptr<std::byte[], FreeMemory>;
+template <std::size_t alignment>
+using AlignedMemory = std::unique_ptr<std::byte[], FreeMemory<alignment>>;
+using Memory = AlignedMemory<copy_alignment>;
 
-// Not filled: what is never written takes no memory.
-inline Memory make_memory(std::size_t bytes) {
-  return Memory(static_cast<std::byte*>(::operator new[](bytes, copy_alignment)));
+template <std::size_t alignment = copy_alignment>
+AlignedMemory<alignment> make_memory(std::size_t bytes) {
+  return AlignedMemory<alignment>(static_cast<std::byte*>(::operator new[](bytes, std::align_val_t{alignment})));
 }
 
 }  // namespace hansa

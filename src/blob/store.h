@@ -55,6 +55,8 @@ class StagedBlob {
   virtual std::uint64_t size() const = 0;
   // Appends; after an error the length is what it was before.
   virtual io::Task<Result<void>> append(ConstBytes data) = 0;
+  // As append(), of bulk that nobody is about to read: past the page cache where that can be (io::File::write_direct).
+  virtual io::Task<Result<void>> append_direct(ConstBytes data) = 0;
   // out_of_space where so many more bytes would not fit now. A guess: others write too.
   virtual io::Task<Result<void>> check_room(std::uint64_t more) = 0;
   virtual oci::Algorithm algorithm() const = 0;

@@ -33,6 +33,9 @@ class File {
   virtual Result<std::size_t> read(std::uint64_t offset, Bytes out) = 0;
   // All bytes or an error; after an error the range holds anything.
   virtual Result<void> write(std::uint64_t offset, ConstBytes data) = 0;
+  // As write(), but past the page cache (direct I/O) where the file system is good at that, and address, offset and
+  // length are multiples of direct_alignment. No more durable for it. REQUIRES: no other call on this file meanwhile.
+  virtual Result<void> write_direct(std::uint64_t offset, ConstBytes data) { return write(offset, data); }
   virtual Result<void> sync() = 0;
   // Starts write-back of a range without waiting, so that a later sync() is short. A hint, nothing more.
   virtual void start_writeback(std::uint64_t offset, std::uint64_t length) = 0;

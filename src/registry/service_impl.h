@@ -160,6 +160,7 @@ class Service final : public RegistryService {
   void note_refused_upload(const Error& error);
   io::Task<Result<void>> receive(UploadSessions::Session& session, Incoming incoming, io::ByteSource& body);
   io::Task<Result<void>> receive_on(UploadSessions::Session& session, Incoming incoming, io::ByteSource& body);
+  io::Task<Result<std::size_t>> admit(UploadSessions::Session& session, bool placed, io::ByteSource& body, Bytes out);
   io::Task<Result<void>> take_in(UploadSessions::Session& session, bool placed, io::ByteSource& body,
                                  const std::function<void()>& renew);
   void begin_relay(UploadSessions::Session& session, bool keep, const io::NodeId& except = {});

@@ -1,5 +1,5 @@
 // UploadBuffers: what the bodies of uploads are received into. Large ones make a fast push cheap, but an upload that
-// stands still holds its one too: while many are lent, the next ones are small.
+// stands still holds its one too: while many are lent, the next ones are small. All are fit for direct I/O.
 //
 // Thread-safe. Outlives what it lends.
 #pragma once
@@ -21,6 +21,8 @@ inline constexpr std::size_t max_large_buffers = 128;  // lent at a time
 inline constexpr std::size_t kept_buffers = 16;        // large ones, for the next uploads
 
 class UploadBuffers {
+  using Memory = AlignedMemory<direct_alignment>;
+
  public:
   class Lent {
    public:
@@ -41,10 +43,12 @@ class UploadBuffers {
 
   Lent take() {
     const std::lock_guard guard(mutex_);
-    if (lent_ == max_large_buffers) return {*this, make_memory(small_upload_buffer), small_upload_buffer};
+    if (lent_ == max_large_buffers) {
+      return {*this, make_memory<direct_alignment>(small_upload_buffer), small_upload_buffer};
+    }
     Memory memory;
     if (kept_.empty()) {
-      memory = make_memory(large_upload_buffer);
+      memory = make_memory<direct_alignment>(large_upload_buffer);
     } else {
       memory = std::move(kept_.back());
       kept_.pop_back();

@@ -120,35 +120,44 @@ io::Task<Result<UploadStatus>> Service::local_status(UploadCall call) {
 
 // ---- receiving ----------------------------------------------------------------------------------------------------
 
-// `placed`: the client has said where its bytes belong, or need not. `renew`: the relay broke off.
+// The next bytes of a body, if the session may have them. `placed`: the client has said where they belong, or need not.
+io::Task<Result<std::size_t>> Service::admit(UploadSessions::Session& session, bool placed, io::ByteSource& body,
+                                             Bytes out) {
+  HANSA_CO_TRY(const std::size_t got, co_await body.read(out));
+  if (got == 0) co_return got;
+  if (!placed) co_return not_whole(*session.staged);
+  auto grown = sessions_.grow(session, got);
+  if (grown) co_return got;
+  if (grown.error().code == ErrorCode::too_many) note_refused_upload(grown.error());
+  co_return std::move(grown).error();
+}
+
+// What came before an error is kept. `renew`: the relay broke off.
 io::Task<Result<void>> Service::take_in(UploadSessions::Session& session, bool placed, io::ByteSource& body,
                                         const std::function<void()>& renew) {
   blob::StagedBlob& staged = *session.staged;
   const auto buffer = buffers_.take();
-  Result<void> outcome;
+  // In a cluster others wait for the bytes and read them next. Alone, whole buffers go past the page cache (ADR 12).
+  const bool gather = !cluster_;
   while (true) {
-    auto got = co_await body.read(buffer.bytes());
-    if (!got) {
-      outcome = got.error();
-      break;
+    // It ends with a block of the file, so that the next one begins with one.
+    const Bytes room = buffer.bytes().first(buffer.bytes().size() - staged.size() % direct_alignment);
+    std::size_t filled = 0;
+    Result<std::size_t> got;
+    do {
+      got = co_await admit(session, placed, body, room.subspan(filled));
+      filled += got.value_or(0);
+    } while (gather && got.value_or(0) > 0 && filled < room.size());
+    if (filled > 0) {
+      const Bytes bytes = room.first(filled);
+      auto append = gather && filled == large_upload_buffer ? staged.append_direct(bytes) : staged.append(bytes);
+      HANSA_CO_CHECK(co_await std::move(append));
+      if (session.relay) co_await session.relay->write(bytes);
+      if (!session.relay || !session.relay->good()) renew();
     }
-    if (*got == 0) break;
-    if (!placed) {
-      outcome = not_whole(staged);
-      break;
-    }
-    const auto bytes = buffer.bytes().first(*got);
-    outcome = sessions_.grow(session, bytes.size());
-    if (!outcome) {
-      if (outcome.error().code == ErrorCode::too_many) note_refused_upload(outcome.error());
-      break;
-    }
-    outcome = co_await staged.append(bytes);
-    if (!outcome) break;
-    if (session.relay) co_await session.relay->write(bytes);
-    if (!session.relay || !session.relay->good()) renew();
+    if (!got) co_return std::move(got).error();
+    if (*got == 0) co_return Result<void>{};
   }
-  co_return outcome;
 }
 
 // Clients send a body again, whole, after it broke off: as one of the first bytes it takes their place. Where others

@@ -159,7 +159,8 @@ Result<Receipt> Store::install_locked(DiskStaged& staged, const oci::Digest& dig
     return std::move(synced).error().with_context("the blob's name could not be made durable");
   }
   auto blob = std::make_shared<OpenBlob>(digest, std::move(file), size, sums);
-  blob->mark_verified(clock_.boot());
+  // Else its first reader checks what the disk has kept; that also keeps sendfile from waiting for the disk on a loop.
+  if (staged.is_cached()) blob->mark_verified(clock_.boot());
   open_blobs_.insert(std::move(blob));
   {
     const std::lock_guard inner(mutex_);

@@ -12,6 +12,12 @@ io::Task<Result<void>> DiskStaged::append(ConstBytes data) {
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
 
+io::Task<Result<void>> DiskStaged::append_direct(ConstBytes data) {
+  cached_ = false;
+  auto work = [this, data] { return append_now(data, Way::direct); };
+  co_return co_await io::blocking(io::Pool::disk, std::move(work));
+}
+
 io::Task<Result<void>> DiskStaged::check_room(std::uint64_t more) {
   auto work = [this, more] { return headroom_.check(more); };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
@@ -38,11 +44,11 @@ Result<void> DiskStaged::settle() {
   return {};
 }
 
-Result<void> DiskStaged::append_now(ConstBytes data) {
+Result<void> DiskStaged::append_now(ConstBytes data, Way way) {
   HANSA_CHECK(settle());
   if (data.empty()) return {};
   HANSA_CHECK(headroom_.check());
-  if (auto written = file_->write(size_, data); !written) {
+  if (auto written = way == Way::direct ? file_->write_direct(size_, data) : file_->write(size_, data); !written) {
     // Gives the space back at once; if even that fails, settle() does it before the next step.
     has_tail_ = !file_->truncate(size_).has_value();
     return written.error();

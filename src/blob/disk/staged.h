@@ -20,6 +20,7 @@ class DiskStaged final : public StagedBlob {
 
   std::uint64_t size() const override { return size_; }
   io::Task<Result<void>> append(ConstBytes data) override;
+  io::Task<Result<void>> append_direct(ConstBytes data) override;
   io::Task<Result<void>> check_room(std::uint64_t more) override;
   oci::Algorithm algorithm() const override { return hasher_.algorithm(); }
 
@@ -31,9 +32,12 @@ class DiskStaged final : public StagedBlob {
   std::unique_ptr<io::File> take_file() { return std::move(file_); }
   oci::Digest digest() const { return hasher_.digest(); }
   ChunkSums sums() const { return summer_.sums(); }
+  // False once something was appended past the page cache: whoever reads it first reads the disk.
+  bool is_cached() const { return cached_; }
 
   // Blocking halves, for the pools.
-  Result<void> append_now(ConstBytes data);
+  enum class Way : std::uint8_t { cached, direct };
+  Result<void> append_now(ConstBytes data, Way way = Way::cached);
   // The file ends where the appended bytes end, also after an append that failed. An error if it is not usable.
   Result<void> settle();
   // Of a file that was there before: hashes what it holds, from its start (H12), a piece at each call. Whether that was
@@ -54,6 +58,7 @@ class DiskStaged final : public StagedBlob {
   std::uint64_t size_ = 0;
   std::uint64_t flushed_ = 0;  // write-back was started up to here
   bool has_tail_ = false;      // a failed append left bytes behind the end
+  bool cached_ = true;
 };
 
 class DiskStagedReader final : public StagedReader {
