@@ -76,7 +76,7 @@ Result<void> Catalog::start() {
     if (changes.more) tick_untold_ = true;
     for (const meta::Change& change : changes.changes) {
       if (change.now.key != keys::tick || change.deleted) continue;
-      if (const auto tick = ticks_.decode(change.now.value)) {
+      if (const auto tick = decoded_.tick(change.now.value)) {
         newest_tick_.store(tick->number, std::memory_order_release);
       }
     }
@@ -102,7 +102,7 @@ TickNumber Catalog::newest_tick() {
 
 Result<Snapshot> Catalog::snapshot() {
   HANSA_TRY(auto read, read_());
-  return Snapshot(std::move(read), ticks_);
+  return Snapshot(std::move(read), decoded_);
 }
 
 io::Task<Result<meta::Fence>> Catalog::barrier() {

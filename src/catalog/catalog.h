@@ -95,7 +95,7 @@ class Catalog {
   io::Clock& clock_;
   io::Random& random_;
   Logger& log_;
-  TickCache ticks_;
+  DecodeCaches decoded_;
   std::atomic<TickNumber> newest_tick_ = 0;
   std::atomic<bool> tick_untold_ = false;             // the view was read anew without a word about the tick
   std::atomic<std::int64_t> last_barrier_ = never;    // boot time at which the last one that passed began, nanoseconds

@@ -45,16 +45,15 @@ Result<Revision> Snapshot::mod_of(std::string_view key) {
 
 Result<std::optional<Stored<TickRecord>>> Snapshot::tick() {
   if (!tick_) {
-    const auto decode = [this](std::string_view value) { return ticks_->decode(value); };
-    HANSA_TRY(tick_, stored<TickRecord>(keys::tick, decode));
+    HANSA_TRY(tick_, stored<TickRecord>(keys::tick, std::ref(decoded_->tick)));
   }
   return tick_;
 }
 Result<std::optional<Stored<LayoutRecord>>> Snapshot::layout() {
-  return stored<LayoutRecord>(keys::layout, decode_layout);
+  return stored<LayoutRecord>(keys::layout, std::ref(decoded_->layout));
 }
 Result<std::optional<Stored<NodeRecord>>> Snapshot::node(std::string_view id) {
-  return stored<NodeRecord>(keys::node(id), decode_node);
+  return stored<NodeRecord>(keys::node(id), std::ref(decoded_->node));
 }
 Result<std::optional<Stored<RepositoryRecord>>> Snapshot::repository(const oci::RepositoryName& name) {
   return stored<RepositoryRecord>(keys::repo(name), decode_repository);

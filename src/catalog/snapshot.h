@@ -16,9 +16,9 @@
 #include <string_view>
 #include <vector>
 
+#include "catalog/decode_cache.h"
 #include "catalog/member_records.h"
 #include "catalog/records.h"
-#include "catalog/tick_cache.h"
 #include "meta/sqlite/database.h"
 
 namespace hansa::catalog {
@@ -163,9 +163,9 @@ struct NamedPage {
 
 class Snapshot {
  public:
-  // `ticks` outlives it.
-  Snapshot(std::unique_ptr<meta::sqlite::ReadTransaction> read, TickCache& ticks)
-      : read_(std::move(read)), ticks_(&ticks) {}
+  // `decoded` outlives it.
+  Snapshot(std::unique_ptr<meta::sqlite::ReadTransaction> read, DecodeCaches& decoded)
+      : read_(std::move(read)), decoded_(&decoded) {}
 
   Revision revision() const { return read_->revision(); }
   Result<std::unique_ptr<meta::KeyValue>> get(std::string_view key) { return read_->get(key); }
@@ -317,7 +317,7 @@ class Snapshot {
   Result<std::optional<Stored<Record>>> stored(std::string_view key, Decode decode);
 
   std::unique_ptr<meta::sqlite::ReadTransaction> read_;
-  TickCache* ticks_;
+  DecodeCaches* decoded_;
   std::optional<Stored<TickRecord>> tick_;  // once read
 };
 

@@ -35,7 +35,7 @@ Result<std::vector<Member>> Snapshot::nodes() {
   HANSA_TRY(const auto records, read_->range(prefix, {}, max_members));
   std::vector<Member> members;
   for (const meta::KeyValue& entry : records) {
-    HANSA_TRY(NodeRecord record, decode_node(entry.value));
+    HANSA_TRY(NodeRecord record, decoded_->node(entry.value));
     members.push_back({entry.key.substr(prefix.size()), std::move(record), entry.mod});
   }
   return members;
@@ -44,7 +44,7 @@ Result<std::vector<Member>> Snapshot::nodes() {
 Result<std::optional<Stored<HoldsRecord>>> Snapshot::holds(std::string_view id) {
   HANSA_TRY(const auto found, read_->get(keys::holds(id)));
   if (found == nullptr) return std::optional<Stored<HoldsRecord>>();
-  auto record = decode_holds(found->value);
+  auto record = decoded_->holds(found->value);
   if (!record) return std::move(record).error();
   return std::optional(Stored<HoldsRecord>{*std::move(record), found->create, found->mod});
 }
@@ -52,7 +52,7 @@ Result<std::optional<Stored<HoldsRecord>>> Snapshot::holds(std::string_view id) 
 Result<std::optional<Stored<AliveRecord>>> Snapshot::alive(std::string_view id) {
   HANSA_TRY(const auto found, read_->get(keys::alive(id)));
   if (found == nullptr) return std::optional<Stored<AliveRecord>>();
-  HANSA_TRY(AliveRecord record, decode_alive(found->value));
+  HANSA_TRY(AliveRecord record, decoded_->alive(found->value));
   return std::optional(Stored<AliveRecord>{std::move(record), found->create, found->mod});
 }
 
