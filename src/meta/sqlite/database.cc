@@ -164,6 +164,11 @@ Result<void> RealConnection::execute(std::string_view sql) {
   return {};
 }
 
+Result<void> RealConnection::run(std::string_view sql) {
+  HANSA_TRY(auto statement, prepare(sql));
+  return statement.run();
+}
+
 std::int64_t RealConnection::changes() const {
   return sqlite3_changes64(handle_);
 }
@@ -205,12 +210,11 @@ class ReaderPool::Transaction final : public ReadTransaction {
   ~Transaction() override {
     if (!began_) return;
     // A connection whose transaction cannot be ended is not used again.
-    if (commit()) pool_.give_back(std::move(connection_));
+    if (connection_->run("COMMIT")) pool_.give_back(std::move(connection_));
   }
 
   Result<void> begin() {
-    HANSA_TRY(auto start, connection_->prepare("BEGIN"));
-    HANSA_CHECK(start.run());
+    HANSA_CHECK(connection_->run("BEGIN"));
     began_ = true;
     // The first read fixes the revision that everything after it sees.
     HANSA_TRY(auto read, connection_->prepare("SELECT v FROM meta WHERE k='revision'"));
@@ -251,11 +255,6 @@ class ReaderPool::Transaction final : public ReadTransaction {
   }
 
  private:
-  // The statement ends here: the next reader may have the connection a moment later.
-  Result<void> commit() {
-    HANSA_TRY(auto end, connection_->prepare("COMMIT"));
-    return end.run();
-  }
   static KeyValue record_of(const Statement& read) {
     KeyValue record;
     record.key = read.column_text(0);

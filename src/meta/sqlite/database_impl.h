@@ -1,7 +1,6 @@
 // The connections behind database.h. Private to this room.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -29,14 +28,25 @@ class RealConnection final : public Connection {
   std::int64_t changes() const override;
   std::int64_t last_insert_id() const override;
 
+  // One statement without results, prepared once: for those that come with every transaction.
+  Result<void> run(std::string_view sql);
+
   // Copies the whole database into `target`, which nobody else uses; this one may be written meanwhile.
   Result<void> copy_to(RealConnection& target);
   bool is_at_rest() const { return lent_ == 0; }  // nobody has one of its statements
 
  private:
   explicit RealConnection(sqlite3* handle) : handle_(handle) {}
+  // Statements begin alike, but few are of one length.
+  struct ShorterFirst {
+    using is_transparent = void;
+    bool operator()(std::string_view a, std::string_view b) const {
+      return a.size() != b.size() ? a.size() < b.size() : a < b;
+    }
+  };
+
   sqlite3* handle_;
-  std::map<std::string, sqlite3_stmt*, std::less<>> statements_;
+  std::map<std::string, sqlite3_stmt*, ShorterFirst> statements_;
   std::size_t lent_ = 0;
 };
 

@@ -129,9 +129,9 @@ void RealReplica::give_up_connection(const Error& error) {
 template <class Work>
 Result<void> RealReplica::transaction(Work work) {
   HANSA_CHECK(ensure());
-  auto done = connection_->execute("BEGIN IMMEDIATE");
+  auto done = connection_->run("BEGIN IMMEDIATE");
   if (done) done = work();
-  if (done) done = connection_->execute("COMMIT");
+  if (done) done = connection_->run("COMMIT");
   if (done) done = publish();
   if (!done) give_up_connection(done.error());
   return done;
@@ -201,7 +201,7 @@ Result<void> RealReplica::begin_load() {
   load_after_.clear();
   load_changes_ = {};
   load_records_ = 0;
-  auto begun = connection_->execute("BEGIN IMMEDIATE");
+  auto begun = connection_->run("BEGIN IMMEDIATE");
   if (!begun) {
     give_up_connection(begun.error());
     return begun;
@@ -234,7 +234,7 @@ Result<void> RealReplica::split_load() {
   untold_ = true;
   HANSA_CHECK(publish());
   load_records_ = 0;
-  return connection_->execute("BEGIN IMMEDIATE");
+  return connection_->run("BEGIN IMMEDIATE");
 }
 
 // Records of the file after load_after_, up to `to` (all of them if `last`).
@@ -299,7 +299,7 @@ Result<ChangeSet> RealReplica::finish_load(Revision revision, std::string origin
     for (auto* projection : projections_) HANSA_CHECK(projection->history_lost(*connection_, revision));
     HANSA_CHECK(write_origin(origin));
     HANSA_CHECK(set_meta(*connection_, "revision", static_cast<std::int64_t>(revision)));
-    HANSA_CHECK(connection_->execute("COMMIT"));
+    HANSA_CHECK(connection_->run("COMMIT"));
     return publish();
   }));
   loading_ = false;

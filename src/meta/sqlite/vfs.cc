@@ -7,6 +7,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstring>
+#include <mutex>
 #include <new>
 
 #include "meta/sqlite/log_check.h"
@@ -305,9 +306,17 @@ int last_error(sqlite3_vfs*, int, char*) {
   return 0;
 }
 
+// To count its memory, which nobody asks for, SQLite takes one lock of the whole process at every allocation. It can be
+// told otherwise only before its first use; refused, this costs time and nothing else.
+void stop_counting_memory() {
+  static std::once_flag once;
+  std::call_once(once, [] { sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); });
+}
+
 }  // namespace
 
 Vfs::Vfs(io::Disk& disk, io::Clock& clock) : disk_(disk), clock_(clock), vfs_(std::make_unique<sqlite3_vfs>()) {
+  stop_counting_memory();
   // The address is unique among those registered at one time.
   name_ = "hansa-" + std::to_string(reinterpret_cast<std::uintptr_t>(this));
   *vfs_ = sqlite3_vfs{};

@@ -71,7 +71,7 @@ Result<void> Writer::start_new_wal() {
 
 Result<void> Writer::begin() {
   if (doubtful_) HANSA_CHECK(reopen());
-  auto begun = connection_->execute("BEGIN IMMEDIATE");
+  auto begun = connection_->run("BEGIN IMMEDIATE");
   if (!begun) doubtful_ = true;
   return begun;
 }
@@ -82,7 +82,7 @@ Result<void> Writer::forestall() {
   auto done = [this]() -> Result<void> {
     HANSA_TRY(const auto count, get_meta(*connection_, "forestalled"));
     HANSA_CHECK(set_meta(*connection_, "forestalled", count + 1));
-    return connection_->execute("COMMIT");
+    return connection_->run("COMMIT");
   }();
   if (done) return done;
   roll_back();
@@ -151,7 +151,7 @@ Result<Writer::Attempt> Writer::try_apply(std::span<const Commit> commits) {
     roll_back();
     return stored.error();
   }
-  if (auto done = connection_->execute("COMMIT"); !done) {
+  if (auto done = connection_->run("COMMIT"); !done) {
     attempt.commit_failed = done.error();
     return attempt;
   }
