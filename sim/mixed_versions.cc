@@ -35,6 +35,7 @@ bool is_changed_in_place(std::string_view key) {
 }
 
 bool has_field(const std::string& value) {
+  if (!value.contains(field)) return false;
   const Json json = Json::parse(value, nullptr, false);
   return is_record(json) && json.contains(field);
 }

@@ -6,6 +6,7 @@ there, up to the first that fails.
 """
 import argparse
 import concurrent.futures
+import ctypes.util
 import os
 import pathlib
 import re
@@ -36,6 +37,13 @@ class Tally(typing.NamedTuple):
 def simulated_sources():
     rooms = re.search(r'^sim *:([^|]*)', (ROOT / 'tools' / 'rooms.txt').read_text(), re.MULTILINE)[1].split()
     return sources(ROOT, ['sim/**/*', *(f'src/{room}/*' for room in rooms)])
+
+
+def prefer_a_faster_malloc():
+    """For the processes that are started from now on: it saves a sixth of their time, and changes no trace."""
+    library = ctypes.util.find_library('tcmalloc_minimal')
+    if library:
+        os.environ.setdefault('LD_PRELOAD', library)
 
 
 def run_part(command, seeds):
@@ -90,6 +98,8 @@ def main():
         parser.error('--keep goes with --seeds, and with --cluster or --oracle, and nothing else')
     if '--list' in others or '--trace' in others:
         os.execv(PROGRAM, [PROGRAM, *sys.argv[1:]])
+    if '--memory' not in others:  # which asks the C library what is in use
+        prefer_a_faster_malloc()
     command, seeds = [PROGRAM, *others], range(options.first, options.first + options.seeds)
     if options.keep:
         ledger, row = Ledger(ROOT / 'docs' / 'seeds.md'), (KEPT[tuple(others)], fingerprint(simulated_sources()))

@@ -13,15 +13,21 @@ namespace {
 
 constexpr std::size_t kMaxName = 255;  // bytes, as on Linux
 
-Result<std::vector<std::string>> split(const std::string& path) {
-  HANSA_ASSERT(path.starts_with('/'), "paths are absolute");
-  std::vector<std::string> names;
-  for (const auto part : std::views::split(path, '/')) {
-    std::string name(part.begin(), part.end());
-    if (name.size() > kMaxName) return errno_error(ENAMETOOLONG, "find " + path);
-    if (!name.empty() && name != ".") names.push_back(std::move(name));
+// Takes the first name off a path; empty: it has none.
+std::string_view take_name(std::string_view& path) {
+  while (!path.empty()) {
+    const std::string_view name = path.substr(0, path.find('/'));
+    path.remove_prefix(std::min(path.size(), name.size() + 1));
+    if (!name.empty() && name != ".") return name;
   }
-  return names;
+  return {};
+}
+
+bool has_too_long_a_name(std::string_view path) {
+  while (path.size() > kMaxName) {
+    if (take_name(path).size() > kMaxName) return true;
+  }
+  return false;
 }
 
 void put(SimInode::Entries& entries, const SimNameChange::Step& step) {
@@ -54,17 +60,18 @@ std::shared_ptr<SimInode> SimTree::Place::target() const {
 }
 
 Result<SimTree::Place> SimTree::place(const std::string& path) const {
-  HANSA_TRY(const auto names, split(path));
-  Place place{root, ""};
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    place.name = names[i];
-    if (i + 1 == names.size()) break;
-    auto next = place.target();
-    if (!next) return errno_error(ENOENT, "find " + path);
-    if (!next->directory) return errno_error(ENOTDIR, "find " + path);
-    place = Place{std::move(next), ""};
+  HANSA_ASSERT(path.starts_with('/'), "paths are absolute");
+  if (has_too_long_a_name(path)) return errno_error(ENAMETOOLONG, "find " + path);
+  std::string_view rest = path;
+  const std::shared_ptr<SimInode>* directory = &root;
+  std::string_view name = take_name(rest);
+  for (auto next = take_name(rest); !next.empty(); name = std::exchange(next, take_name(rest))) {
+    const auto found = (*directory)->entries.find(name);
+    if (found == (*directory)->entries.end()) return errno_error(ENOENT, "find " + path);
+    if (!found->second->directory) return errno_error(ENOTDIR, "find " + path);
+    directory = &found->second;
   }
-  return place;
+  return Place{*directory, std::string(name)};
 }
 
 Result<std::shared_ptr<SimInode>> SimTree::find(const std::string& path, const char* what) const {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <memory>
@@ -19,7 +20,7 @@
 namespace hansa::sim {
 
 struct SimInode {
-  using Entries = std::map<std::string, std::shared_ptr<SimInode>>;
+  using Entries = std::map<std::string, std::shared_ptr<SimInode>, std::less<>>;
 
   explicit SimInode(bool is_directory) : directory(is_directory) {}
   const bool directory;

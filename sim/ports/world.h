@@ -23,6 +23,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 
 #include "base/assert.h"
@@ -105,7 +106,7 @@ class World {
   io::Duration now_{};
   std::deque<Event> ready_;
   std::map<Key, Event> later_;
-  std::map<std::uint64_t, io::Duration> due_;  // of the events in later_
+  std::unordered_map<std::uint64_t, io::Duration> due_;  // of the events in later_
   std::uint64_t last_id_ = 0;
   std::uint64_t last_executor_ = 0;
   std::uint64_t events_ = 0;
