@@ -14,7 +14,8 @@
 // waits for the end of a scan: until then the mark of before stands, less what is known to be missing.
 //
 // A disk that the catalogue did not know (restored, copied) claims nothing before its files were hashed (H4); what it
-// lacks is fetched meanwhile.
+// lacks is fetched meanwhile. An old copy is known by the number of its last mark: while no number can be written,
+// marks only take back.
 //
 // Thread rule: run() on the executor; note_lost() and progress() from any thread. What is given outlives it; close the
 // scope first.
@@ -109,7 +110,8 @@ class Holder {
   io::Task<Result<void>> fill(oci::Digest digest);
   void show_progress();
   io::Task<Result<void>> publish(bool believed);
-  io::Task<std::uint64_t> number_mark();
+  io::Task<Result<void>> take_back_only(Error no_number);
+  io::Task<Result<void>> put(catalog::HoldsRecord mark);
 
   Ports ports_;
   mutable std::mutex mutex_;  // guards what the feed and note_lost() fill, and progress_

@@ -5,17 +5,6 @@
 
 namespace hansa::cluster {
 
-// A mark that takes back is put from a disk that takes no number too.
-io::Task<std::uint64_t> Holder::number_mark() {
-  if (!ports_.number_mark) co_return std::uint64_t{0};
-  const auto number = co_await ports_.number_mark();
-  if (number) co_return *number;
-  ports_.log.warn(
-      "the number of a mark cannot be written to disk.json; an old copy of this disk may not be known as one",
-      {{"error", number.error().message}});
-  co_return put_.number;
-}
-
 io::Task<Result<void>> Holder::publish(bool believed) {
   const io::MonotonicTime now = ports_.clock.monotonic();
   if (!urgent_ && now - put_when_ < publish_interval) co_return Result<void>{};
@@ -52,7 +41,34 @@ io::Task<Result<void>> Holder::publish(bool believed) {
   const catalog::Revision relevant = relevant_;
   // One that is put in a hurry may be older than the layout, which then waits for the next.
   const bool behind = !whole || missing_.owed() != 0 || !unread_.empty() || taken_ < laid_out;
-  mark.number = co_await number_mark();
+  if (ports_.number_mark) {
+    const auto number = co_await ports_.number_mark();
+    if (!number) co_return co_await take_back_only(number.error());
+    mark.number = *number;
+  }
+  HANSA_CO_CHECK(co_await put(std::move(mark)));
+  put_layout_ = put_.at.contains(layout.number) ? layout.number : 0;
+  put_left_out_ = left_out_changes;
+  put_relevant_ = relevant;
+  put_behind_ = behind;
+  co_return Result<void>{};
+}
+
+// A copy of this disk from the time of the last number passes for this disk (H4), so under that number nothing is said
+// that was not true of the copy. What is lost is said all the same.
+io::Task<Result<void>> Holder::take_back_only(Error no_number) {
+  if (no_number.code == ErrorCode::cancelled) co_return no_number;
+  ports_.log.warn("disk.json cannot be written; until it can, the cluster does not count on what this disk gains",
+                  {{"error", no_number.message}});
+  catalog::HoldsRecord mark = missing_.narrow(put_);
+  mark.disk = ports_.disk;
+  put_behind_ = true;
+  if (urgent_ || mark.at != put_.at || mark.but != put_.but) co_return co_await put(std::move(mark));
+  put_when_ = ports_.clock.monotonic();
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Holder::put(catalog::HoldsRecord mark) {
   catalog::Planner plan = [id = ports_.node, boot = ports_.boot,
                            mark](const catalog::Planning& planning) -> Result<catalog::Plan> {
     if (!mark.at.empty() && mark.at.rbegin()->second > planning.view.revision()) {
@@ -67,10 +83,6 @@ io::Task<Result<void>> Holder::publish(bool believed) {
     co_return done.error();
   }
   put_ = mark;
-  put_layout_ = mark.at.contains(layout.number) ? layout.number : 0;
-  put_left_out_ = left_out_changes;
-  put_relevant_ = relevant;
-  put_behind_ = behind;
   put_when_ = ports_.clock.monotonic();
   const std::lock_guard lock(mutex_);
   progress_.marked = mark.at.empty() ? 0 : mark.at.rbegin()->second;

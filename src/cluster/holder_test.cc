@@ -133,6 +133,33 @@ TEST_F(Cluster, ALostFileIsSaidAndFetchedAgain) {
   EXPECT_TRUE(shelves["n2"].here.contains(digest("x")));
 }
 
+// A copy of the disk from before would pass for the disk, and lack it.
+TEST_F(Cluster, WhatADiskGainsIsNotSaidWhileItTakesNoNumberOfAMark) {
+  push("old", {"n1"});
+  start("n2");
+  ASSERT_TRUE(until([this] { return holds("n2", "old"); }));
+  numbers_are_written = false;
+  push("new", {"n1", "n2"});
+  EXPECT_FALSE(until([this] { return holds("n2", "new"); }, std::chrono::seconds(10)));
+  EXPECT_TRUE(holds("n2", "old"));
+  numbers_are_written = true;
+  EXPECT_TRUE(until([this] { return holds("n2", "new"); }, std::chrono::seconds(5)));
+}
+
+TEST_F(Cluster, ADiskThatTakesNoNumberSaysWhatItLostButNotThatItHasItAgain) {
+  push("x", {"n1"});
+  start("n2");
+  ASSERT_TRUE(until([this] { return holds("n2", "x"); }));
+  numbers_are_written = false;
+  shelves["n2"].here.erase(digest("x"));
+  members["n2"]->holder->note_lost(digest("x"));
+  ASSERT_TRUE(until([this] { return !holds("n2", "x"); }, std::chrono::seconds(1)));
+  EXPECT_FALSE(until([this] { return holds("n2", "x"); }, std::chrono::seconds(10)));
+  EXPECT_TRUE(shelves["n2"].here.contains(digest("x")));
+  numbers_are_written = true;
+  EXPECT_TRUE(until([this] { return holds("n2", "x"); }, std::chrono::seconds(5)));
+}
+
 TEST_F(Cluster, ALostFileIsFetchedAtOnceWhereSomebodyHasIt) {
   push("x", {"n1"});
   start("n2");

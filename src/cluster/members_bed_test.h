@@ -150,6 +150,8 @@ class Cluster : public ::testing::Test {
   std::map<std::string, Shelf> shelves;
   std::map<std::string, catalog::AliveRecord> loads;  // that they will tell
   bool network = true;
+  bool numbers_are_written = true;  // of marks, to the members' disks
+  std::uint64_t last_number = 0;
   io::Duration transfer{};  // of a blob between members
   int fetches = 0;          // that were tried
   catalog::TaskHold task;
@@ -176,6 +178,10 @@ inline Member::Member(Cluster& cluster, const std::string& id, const std::string
     }
     co_return make_error(ErrorCode::unavailable, "nobody answers");
   };
+  auto number_mark = [&cluster]() -> io::Task<Result<std::uint64_t>> {
+    if (!cluster.numbers_are_written) co_return make_error(ErrorCode::io, "the disk fails");
+    co_return ++cluster.last_number;
+  };
   holder = std::make_unique<Holder>(Holder::Ports{.store = *cluster.bed.store,
                                                   .catalog = *cluster.bed.catalog,
                                                   .blobs = shelf,
@@ -184,7 +190,8 @@ inline Member::Member(Cluster& cluster, const std::string& id, const std::string
                                                   .node = id,
                                                   .disk = id == "n1" ? "disk-1" : "disk-" + id,
                                                   .boot = boot,
-                                                  .fetch = fetch});
+                                                  .fetch = fetch,
+                                                  .number_mark = number_mark});
   scope = std::make_unique<io::TaskScope>(executor);
   const auto record = cluster.record_of(id, boot);
   EXPECT_TRUE(sim::run(world, executor, driver->start(record)));

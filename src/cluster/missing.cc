@@ -1,6 +1,7 @@
 #include "cluster/missing.h"
 
 #include <algorithm>
+#include <iterator>
 
 namespace hansa::cluster {
 namespace {
@@ -105,6 +106,18 @@ catalog::Revision Missing::covered(catalog::Revision taken) const {
 
 std::vector<oci::Digest> Missing::left_out() const {
   return {left_out_.begin(), left_out_.end()};
+}
+
+catalog::HoldsRecord Missing::narrow(catalog::HoldsRecord mark) const {
+  for (auto& [layout, revision] : mark.at) revision = covered(revision);
+  std::vector<oci::Digest> but;
+  std::ranges::set_union(mark.but, left_out_, std::back_inserter(but));
+  if (but.size() > catalog::max_but) {
+    mark.at.clear();
+    but = left_out();
+  }
+  mark.but = std::move(but);
+  return mark;
 }
 
 void Pace::note(io::MonotonicTime now, std::uint64_t bytes) {

@@ -51,6 +51,8 @@ class Missing {
   catalog::Revision covered(catalog::Revision taken) const;
   std::vector<oci::Digest> left_out() const;                   // ascending, at most catalog::max_but
   std::uint64_t left_out_changes() const { return changes_; }  // rises whenever that changes
+  // `mark` less all that is missing: it claims nothing that `mark` did not, whatever has come since.
+  catalog::HoldsRecord narrow(catalog::HoldsRecord mark) const;
 
   std::uint64_t owed() const { return entries_.size() - left_out_.size(); }
   std::uint64_t left_out_count() const { return left_out_.size(); }

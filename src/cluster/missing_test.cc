@@ -105,6 +105,22 @@ TEST(Missing, WhereNothingMoreCanBeLeftOutTheMarkGoesBack) {
   EXPECT_EQ(missing.covered(50), 6U);
 }
 
+TEST(Missing, ANarrowedMarkLeavesOutWhatItDidAndWhatIsLostOrElseClaimsNothing) {
+  Missing missing;
+  missing.lose(blob("lost", 5), start);
+  missing.owe(blob("owed", 20), start);
+  catalog::HoldsRecord mark;
+  mark.at = {{1, 30}};
+  mark.but = {digest("fetched since")};
+  const auto narrowed = missing.narrow(mark);
+  EXPECT_EQ(narrowed.at.at(1), 19U);
+  EXPECT_EQ(narrowed.but.size(), 2U);
+
+  for (std::size_t i = 1; i < catalog::max_but; ++i) missing.lose(blob("x" + std::to_string(i), 5), start);
+  EXPECT_TRUE(missing.narrow(mark).at.empty());
+  EXPECT_EQ(missing.narrow(mark).but, missing.left_out());
+}
+
 TEST(Missing, ABlobThatIsOwedAndThenLostCountsOnce) {
   Missing missing;
   missing.owe(blob("a", 20, 100), start);
