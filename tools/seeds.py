@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Runs seeds of the simulator on all cores, in parts, and sums them up. Other options go to hansa_sim.
 
-With --keep the seeds from 1 to N are run that docs/seeds.md does not count yet for the present sources, and counted
-there, up to the first that fails.
+With --keep those of the seeds are run that docs/seeds.md does not count yet for the present sources, and counted there,
+up to the first that fails. Seeds --from another than 1 have a row of their own.
 """
 import argparse
 import concurrent.futures
@@ -37,6 +37,10 @@ class Tally(typing.NamedTuple):
 def simulated_sources():
     rooms = re.search(r'^sim *:([^|]*)', (ROOT / 'tools' / 'rooms.txt').read_text(), re.MULTILINE)[1].split()
     return sources(ROOT, ['sim/**/*', *(f'src/{room}/*' for room in rooms)])
+
+
+def row_name(workload, first):
+    return workload if first == 1 else f'{workload}_from_{first}'
 
 
 def prefer_a_faster_malloc():
@@ -94,15 +98,16 @@ def main():
     options, others = parser.parse_known_args()
     if options.seeds < 1:
         parser.error('a run takes a seed at least')
-    if options.keep and (tuple(others) not in KEPT or options.first != 1):
-        parser.error('--keep goes with --seeds, and with --cluster or --oracle, and nothing else')
+    if options.keep and tuple(others) not in KEPT:
+        parser.error('--keep goes with --seeds and --from, and with --cluster or --oracle, and nothing else')
     if '--list' in others or '--trace' in others:
         os.execv(PROGRAM, [PROGRAM, *sys.argv[1:]])
     if '--memory' not in others:  # which asks the C library what is in use
         prefer_a_faster_malloc()
     command, seeds = [PROGRAM, *others], range(options.first, options.first + options.seeds)
     if options.keep:
-        ledger, row = Ledger(ROOT / 'docs' / 'seeds.md'), (KEPT[tuple(others)], fingerprint(simulated_sources()))
+        name = row_name(KEPT[tuple(others)], options.first)
+        ledger, row = Ledger(ROOT / 'docs' / 'seeds.md'), (name, fingerprint(simulated_sources()))
         before = Tally(*ledger.get(*row))
         total = run(command, seeds[before.seeds:], before, lambda total: ledger.put(*row, total))
     else:
