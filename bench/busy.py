@@ -10,10 +10,12 @@ import multiprocessing
 import os
 import pathlib
 import random
+import signal
 import socket
 import statistics
 import subprocess
 import sys
+import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'tests/lib'))
@@ -90,7 +92,10 @@ def push(port, number, count):
 
 
 def scrub(config_file):
-    while True:
+    """Until it is ended, and then to the end of the scrub: the server would go on with it in a round that is meant to be alone."""
+    ended = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: ended.set())
+    while not ended.is_set():
         subprocess.run([ht.BINARY, 'scrub', config_file, '--rate', str(SCRUB_RATE)], stdout=subprocess.DEVNULL,
                        stderr=subprocess.DEVNULL, check=True)
 
