@@ -92,7 +92,7 @@ def table(rows, rounds, command):
 
 `{command}`: Hansa's CPU per unit of work and what one client saw, beside the same for others that had the same data in the same
 run; medians of {rounds} rounds, the servers taking turns. Ratios are of CPU; in brackets the bar. Hansa hashes, checks every chunk that it
-sends, and syncs what it acknowledges.
+sends, and syncs what it acknowledges. A blob is fetched once before it is measured: figures are of the page cache.
 
 | case | unit | Hansa | {' | '.join(others)} | {' | '.join(f'of {other}' for other in others)} |
 |---|---|---|{'---|' * 2 * len(others)}

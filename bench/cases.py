@@ -123,12 +123,13 @@ def cases(seconds, quick=False):
     small('GET manifest by tag, TLS', 'by tag', None, hansa='hansa+tls', others={'nginx': 'nginx+tls'})
     blobs = dict(list(BLOBS.items())[:2]) if quick else BLOBS
     for size, count in blobs.items():
-        out.append(Case(f'GET blob {size}', load=lambda peer, _, r=size, c=count: loads.download(peer, peer.paths[r], c),
+        out.append(Case(f'GET blob {size}', load=lambda peer, _, r=size, c=count: loads.download(peer, peer.paths[r], seconds, c),
                         others=everyone, bars={'nginx': 1.1}, **bulk))
     out.append(Case('GET blob 10 MiB in parts of 256 KiB',
-                    load=lambda peer, _: loads.download(peer, peer.paths['10 MiB'], 10 * MIB, PART), others=everyone, **bulk))
+                    load=lambda peer, _: loads.download(peer, peer.paths['10 MiB'], seconds, 10 * MIB, PART),
+                    others=everyone, **bulk))
     for size, count in blobs.items():
-        out.append(Case(f'GET blob {size}, TLS', load=lambda peer, _, r=size, c=count: loads.download(peer, peer.paths[r], c),
+        out.append(Case(f'GET blob {size}, TLS', load=lambda peer, _, r=size, c=count: loads.download(peer, peer.paths[r], seconds, c),
                         hansa='hansa+tls', others={'nginx': 'nginx+tls'}, bars={'nginx': 1.2}, **bulk))
     for index, (size, count) in enumerate(blobs.items()):
         bars = {'docker-registry': 0.25, 'zot': 0.4} if count > MIB else {}

@@ -13,7 +13,6 @@ import hansa_testing as ht  # noqa: E402
 
 MIB = 1024 * 1024
 CONNECTIONS = 32
-TRANSFER_BYTES = 300 * MIB  # per case and round
 PUSH_BYTES = 100 * MIB
 SLICE = 1 * MIB
 
@@ -70,21 +69,24 @@ def heads(peer, path, seconds):
     return {'cpu': (peer.cpu() - before) / count * 1e6, 'wall': count / wall}
 
 
-def download(peer, path, size, part=None):
-    """Bytes over one connection, whole or in parts. CPU seconds for a GB, MB/s."""
+def download(peer, path, seconds, size, part=None):
+    """A blob over one connection, whole or in parts, again and again. CPU seconds for a GB, MB/s. The first time does not
+    count: one server has it in the page cache from its push, another reads it from the disk."""
     buffer = bytearray(SLICE)
     lines = ''.join(f'{name}: {value}\r\n' for name, value in peer.fields.items())
-    offsets = [None] if part is None else range(0, size - part + 1, part)
-    count = max(1, TRANSFER_BYTES // size)
-    sizes = size if part is None else part
-    before, start, total = peer.cpu(), time.monotonic(), 0
+    ranges = [''] if part is None else [f'Range: bytes={at}-{at + part - 1}\r\n' for at in range(0, size - part + 1, part)]
+
+    def fetch(wire):
+        for ranged in ranges:
+            wire.sendall(f'GET {path} HTTP/1.1\r\nHost: localhost\r\n{lines}{ranged}\r\n'.encode())
+            receive(peer, wire, part or size, buffer, b' 206 ' if ranged else b' 200 ')
+        return len(ranges) * (part or size)
+
     with peer.connect() as wire:
-        for _ in range(count):
-            for offset in offsets:
-                ranged = '' if offset is None else f'Range: bytes={offset}-{offset + part - 1}\r\n'
-                wire.sendall(f'GET {path} HTTP/1.1\r\nHost: localhost\r\n{lines}{ranged}\r\n'.encode())
-                receive(peer, wire, sizes, buffer, b' 200 ' if offset is None else b' 206 ')
-                total += sizes
+        fetch(wire)
+        before, start, total = peer.cpu(), time.monotonic(), 0
+        while time.monotonic() - start < seconds:
+            total += fetch(wire)
     wall = time.monotonic() - start
     return {'cpu': (peer.cpu() - before) / total * 1e9, 'wall': total / wall / 1e6}
 
