@@ -34,6 +34,7 @@
 #include "catalog/member_plan.h"
 #include "cluster/missing.h"
 #include "io/clock.h"
+#include "io/log_pace.h"
 #include "io/scope.h"
 #include "meta/store.h"
 
@@ -146,6 +147,7 @@ class Holder {
   std::uint64_t put_layout_ = 0;
   std::uint64_t put_left_out_ = 0;  // left_out_changes() at that time
   io::MonotonicTime put_when_;
+  io::LogPace unnumbered_pace_;
   std::unique_ptr<meta::Subscription> subscription_;  // last: ends before what its listener uses
 };
 

@@ -58,8 +58,10 @@ io::Task<Result<void>> Holder::publish(bool believed) {
 // that was not true of the copy. What is lost is said all the same.
 io::Task<Result<void>> Holder::take_back_only(Error no_number) {
   if (no_number.code == ErrorCode::cancelled) co_return no_number;
-  ports_.log.warn("disk.json cannot be written; until it can, the cluster does not count on what this disk gains",
-                  {{"error", no_number.message}});
+  if (unnumbered_pace_.count(ports_.clock.boot())) {
+    ports_.log.warn("disk.json cannot be written; until it can, the cluster does not count on what this disk gains",
+                    {{"error", no_number.message}});
+  }
   catalog::HoldsRecord mark = missing_.narrow(put_);
   mark.disk = ports_.disk;
   put_behind_ = true;
