@@ -151,11 +151,11 @@ io::Task<void> ClusterPushPull::look_elsewhere(Client& client) {
             " shows a manifest that was never pushed there: " + digest.text());
 }
 
-// As a client does whose answer was lost on its way: a finished session is remembered for a tick (H12).
+// As a client does whose answer was lost on its way: a finished session is remembered for a tick (H12). It may
+// have ended at any time since the first PUT `began`: the answer waits for as long as a member on its way stands still.
 io::Task<void> ClusterPushPull::finish_again(Client& client, oci::RepositoryName repository, std::string session,
-                                             oci::Digest digest, std::size_t member) {
+                                             oci::Digest digest, std::size_t member, io::Duration began) {
   const auto crashes = crashes_;
-  const auto began = world_.now();
   const auto nothing = std::make_shared<io::MemorySource>(ConstBytes{});
   Use<void> finish = [who = access(client), repository, session, nothing, digest](registry::Registry& registry) {
     return registry.finish_upload(who, repository, session, std::nullopt, *nothing, digest);

@@ -128,7 +128,7 @@ io::Task<bool> ClusterPushPull::upload(Client& client, oci::RepositoryName repos
   }
   if (!happened(finished)) co_return false;
   check_copies(client, digest, began, was_short);
-  if (client.random.one_in(4)) co_await finish_again(client, repository, session, digest, last);
+  if (client.random.one_in(4)) co_await finish_again(client, repository, session, digest, last, began);
   co_return true;
 }
 

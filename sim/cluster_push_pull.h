@@ -97,7 +97,7 @@ class ClusterPushPull {
   io::Task<void> expect_blob(Client& client, oci::Digest digest, io::Duration began, std::string how);
   io::Task<void> look_elsewhere(Client& client);
   io::Task<void> finish_again(Client& client, oci::RepositoryName repository, std::string session, oci::Digest digest,
-                              std::size_t member);
+                              std::size_t member, io::Duration began);
 
   // cluster_blobs.cc
   io::Task<void> pass_on(Client& client);
