@@ -59,8 +59,8 @@ class BackupTest : public testing::TestWithParam<Kind> {
     out.settings.data_dir = out.place.root + "/etcd";
     out.settings.name = name;
     out.settings.host = "127.0.0.1";
-    out.settings.client_port = static_cast<std::uint16_t>(meta::etcd::testing::free_port());
-    out.settings.peer_port = static_cast<std::uint16_t>(meta::etcd::testing::free_port());
+    out.settings.client_port = static_cast<std::uint16_t>(meta::etcd::testing::reserve_port());
+    out.settings.peer_port = static_cast<std::uint16_t>(meta::etcd::testing::reserve_port());
     out.settings.ca = paths.ca;
     out.settings.certificate = paths.certificate;
     out.settings.key = paths.key;
@@ -176,7 +176,7 @@ TEST_P(BackupTest, ASurvivingVoterGoesOnAloneAndRefusesTheOthers) {
   ASSERT_TRUE(record(channel(one), "kept"));
   const auto wire = runtime.maintenance()(channel(one)).value();
   // A second voter that never comes takes the quorum away.
-  const std::string absent = "https://127.0.0.1:" + std::to_string(meta::etcd::testing::free_port());
+  const std::string absent = "https://127.0.0.1:" + std::to_string(meta::etcd::testing::reserve_port());
   ASSERT_TRUE(run(wire->member_add(absent, false, 5s)));
   ASSERT_FALSE(record(channel(one), "lost"));
   for (const char* name : {"node.crt", "node.key"}) {  // what a member of before has

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <optional>
+#include <set>
 
 #include "meta/etcd/testing/etcd_server.h"
 #include "sim/ports/contract_rigs_test.h"
@@ -81,6 +82,14 @@ class GrpcChannelTest : public ::testing::TestWithParam<Kind> {
 INSTANTIATE_TEST_SUITE_P(Etcd, GrpcChannelTest,
                          ::testing::Values(Kind{"Debian", debian_etcd}, Kind{"Current", current_etcd}),
                          [](const auto& kind) { return std::string(kind.param.name); });
+
+// Else two members get one port, or a test talks to the etcd of the test beside it.
+TEST(ReservedPort, IsGivenOutOnce) {
+  constexpr std::size_t many = 500;
+  std::set<int> ports;
+  for (std::size_t i = 0; i < many; ++i) ports.insert(reserve_port());
+  EXPECT_EQ(ports.size(), many);
+}
 
 TEST_P(GrpcChannelTest, ATransactionWritesAllOrTellsWhatConflicted) {
   const auto etcd = server();
@@ -398,7 +407,8 @@ TEST_P(GrpcChannelTest, AKeeperReadsMembersMovesTheLeaderAndTakesASnapshot) {
   }
   EXPECT_EQ(code(run(keeper(cluster[(leader + 1) % 3])->move_leader(other, soon))), "unavailable")
       << "only the leader moves it: ask another";
-  EXPECT_EQ(code(run(keeper(cluster[leader])->move_leader(other, soon))), "ok");
+  const auto moved = run(keeper(cluster[leader])->move_leader(other, soon));
+  EXPECT_EQ(code(moved), "ok") << moved.error().message;
   std::size_t bytes = 0;
   const auto take = [&](std::string_view piece) {
     bytes += piece.size();

@@ -61,7 +61,9 @@ inline bool run(const std::vector<std::string>& words, const std::string& log = 
   return pid > 0 && ::waitpid(pid, &status, 0) == pid && status == 0;
 }
 
-inline int free_port() {
+// A loopback port that the kernel gives to nobody else until this process ends: a socket stays bound to it and never
+// listens. A server can have it all the same, since it asks for SO_REUSEADDR (as etcd does).
+inline int reserve_port() {
   const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -69,7 +71,8 @@ inline int free_port() {
   socklen_t size = sizeof address;
   HANSA_ASSERT(::bind(socket, reinterpret_cast<sockaddr*>(&address), size) == 0, "a loopback port is free");
   HANSA_ASSERT(::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size) == 0, "a bound socket has a name");
-  ::close(socket);
+  const int on = 1;
+  HANSA_ASSERT(::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0, "a port can be shared");
   return ntohs(address.sin_port);
 }
 
@@ -86,7 +89,6 @@ class EtcdServer {
     std::string pattern = variable("TMPDIR", "/tmp") + "/hansa-etcd-XXXXXX";
     HANSA_ASSERT(::mkdtemp(pattern.data()) != nullptr, "a test of etcd needs a temporary folder");
     folder_ = pattern;
-    take_ports();
   }
   ~EtcdServer() {
     kill();
@@ -100,10 +102,6 @@ class EtcdServer {
   std::string member() const { return options_.name + "=" + peer_url(); }  // as in --initial-cluster
   std::string peer_url() const { return "http://127.0.0.1:" + std::to_string(peer_port_); }
   std::string log() const { return folder_ + "/log"; }
-  void take_ports() {
-    client_port_ = free_port();
-    peer_port_ = free_port();
-  }
 
   // Starts it, or starts it again on its data. `cluster`: as --initial-cluster; empty: alone.
   void start(const std::string& cluster = "") {
@@ -133,15 +131,11 @@ class EtcdServer {
   void freeze() { ::kill(pid_, SIGSTOP); }
   void thaw() { ::kill(pid_, SIGCONT); }
 
-  // Calls `answers` (which waits a little) until it is true. A clash of ports, shown by an early end, gets new ones.
+  // Calls `answers` (which waits a little) until it is true.
   void start_until(const std::function<bool()>& answers) {
     start();
-    for (int tries = 0; tries < 300; ++tries) {
+    for (int tries = 0; tries < 300 && running(); ++tries) {
       if (answers()) return;
-      if (running()) continue;
-      take_ports();
-      run({"rm", "-rf", "--", folder_ + "/data"});
-      start();
     }
     HANSA_ASSERT(false, "etcd answers within its time; see its log");
   }
@@ -154,8 +148,8 @@ class EtcdServer {
  private:
   ServerOptions options_;
   std::string folder_;
-  int client_port_ = 0;
-  int peer_port_ = 0;
+  int client_port_ = reserve_port();
+  int peer_port_ = reserve_port();
   pid_t pid_ = 0;
 };
 
