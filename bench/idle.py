@@ -13,7 +13,7 @@ MANY, SOME = 10_000, 1_000
 ROUNDS = 3
 SECONDS = 3
 ASKING = 8  # connections
-FILES_OF_EACH, OTHER_FILES = 2, 2_000  # open files that a server wants for a connection, and for all else
+IDLE_SHARE, OTHER_FILES = 0.75, 3_000  # of the open files that are left beside these, Hansa lets so many connections have
 
 
 NAME = 'memory at rest and of idle connections'
@@ -39,7 +39,7 @@ def possible(wanted):
     """So many connections, or as many as the system's limit of open files allows a process here."""
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    return min(wanted, (hard - OTHER_FILES) // FILES_OF_EACH)
+    return min(wanted, int((hard - OTHER_FILES) * IDLE_SHARE))
 
 
 def one(peer, folder, connections):

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <thread>
@@ -261,6 +262,71 @@ TEST(ClientLimit, ZeroIsNoLimit) {
   Running running(echo, limits);
   const auto clients = served_clients(running, 8);
   EXPECT_EQ(Client(running.port(), another_client).get("/").status, 503);
+}
+
+// Answers "/wait" once the gate is open, and all else at once.
+Handler behind(Gate& gate) {
+  return [&gate](Request& request) -> io::Task<Response> {
+    if (request.target == "/wait") static_cast<void>(co_await gate.pass());
+    co_return Response{};
+  };
+}
+
+// It has asked nothing, so that it is known to have one file.
+std::unique_ptr<Client> idle_client(Running& running) {
+  const auto before = running.server().counters().connections;
+  auto client = std::make_unique<Client>(running.port());
+  while (running.server().counters().connections == before) std::this_thread::yield();
+  return client;
+}
+
+std::unique_ptr<Client> client_at_work(Running& running, Gate& gate) {
+  const int before = gate.waiting;
+  auto client = idle_client(running);
+  client->send("GET /wait HTTP/1.1\r\nHost: x\r\n\r\n");
+  gate.await_visitors(before + 1);
+  return client;
+}
+
+TEST(FileLimit, AConnectionThatWaitsTakesOneFileAndOneAtWorkTwo) {
+  Gate gate;
+  Running running(behind(gate), {.connections_per_client = 0, .files = 4});
+  const auto first = idle_client(running);
+  const auto second = idle_client(running);
+  const auto busy = client_at_work(running, gate);
+  EXPECT_EQ(Client(running.port()).get("/").status, 503);
+  const Answer refusal = first->get("/");
+  EXPECT_EQ(refusal.status, 503);
+  EXPECT_EQ(refusal.field("Retry-After"), "1");
+  EXPECT_TRUE(first->closed());
+  EXPECT_EQ(running.server().counters().refused, 2U);
+  gate.open = true;
+  EXPECT_EQ(busy->answer().status, 200);
+  EXPECT_EQ(busy->get("/").status, 200);
+}
+
+TEST(FileLimit, WhatRequestsAndConnectionsTookIsGivenBackHoweverTheyEnd) {
+  Running running(echo, {.connections_per_client = 1, .files = 2});
+  for (int i = 0; i < 10; ++i) {
+    {
+      Client client(running.port());
+      EXPECT_EQ(client.get("/").status, 200);
+      EXPECT_EQ(client.get("/").status, 200);
+      client.send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\nnot all of it");
+    }
+    while (running.server().counters().connections > 0) std::this_thread::yield();
+  }
+}
+
+TEST(FileLimit, AClientWhoseConnectionsAreAllAtWorkLeavesOthersTheirFiles) {
+  Gate gate;
+  Running running(behind(gate), {.files = 8});
+  const std::array greedy = {client_at_work(running, gate), client_at_work(running, gate),
+                             client_at_work(running, gate)};
+  EXPECT_EQ(Client(running.port()).get("/").status, 429);
+  EXPECT_EQ(Client(running.port(), another_client).get("/").status, 200);
+  gate.open = true;
+  for (const auto& client : greedy) EXPECT_EQ(client->answer().status, 200);
 }
 
 TEST(Drain, RequestsUnderWayAreAnsweredIdleConnectionsCloseAndNewOnesAreRefused) {

@@ -4,13 +4,23 @@
 #include "http/text.h"
 
 namespace hansa::http {
+namespace {
+
+// Who may have more than the usual share of the connections may have the files for them.
+std::size_t files_per_client(const Limits& limits) {
+  if (limits.files == 0 || limits.connections_per_client == 0) return 0;
+  return limits.connections_per_client > share_of_one(limits.connections) ? limits.files : share_of_one(limits.files);
+}
+
+}  // namespace
 
 ServerState::ServerState(ServerOptions o, Handler h, Logger& l)
     : options(std::move(o)),
       handler(std::move(h)),
       log(l),
       clock(io::asio::real_clock()),
-      clients_(options.limits.connections_per_client, options.limits.connections) {}
+      clients_(options.limits.connections_per_client, options.limits.connections),
+      files_(files_per_client(options.limits), options.limits.files) {}
 
 ServerState::~ServerState() = default;
 
@@ -26,35 +36,65 @@ std::size_t ServerState::open_connections() const {
 }
 
 Admission ServerState::admit(const std::string& client) {
-  Admission out = Admission::admitted;
-  std::optional<std::uint64_t> unsaid;
-  {
-    const std::scoped_lock lock(clients_lock_);
-    if (open_connections() >= options.limits.connections) {
-      out = Admission::server_full;
-      unsaid = server_full_pace_.count(clock->boot());
-    } else if (!clients_.take(client)) {
-      out = Admission::client_full;
-      unsaid = client_full_pace_.count(clock->boot());
-    }
-  }
-  if (out != Admission::admitted) refused.fetch_add(1, std::memory_order_relaxed);
-  if (out == Admission::client_full) refused_clients.fetch_add(1, std::memory_order_relaxed);
-  if (unsaid) log_refusals(out, client, *unsaid);
-  return out;
+  std::unique_lock lock(clients_lock_);
+  const Decision decision = take_connection(client);
+  return note(decision, client, std::move(lock));
 }
 
 void ServerState::leave(const std::string& client) {
   const std::scoped_lock lock(clients_lock_);
   clients_.give_back(client);
+  give_back_file(client);
 }
 
-void ServerState::log_refusals(Admission why, const std::string& client, std::uint64_t count) {
-  const bool by_client = why == Admission::client_full;
-  const std::size_t limit = by_client ? options.limits.connections_per_client : options.limits.connections;
-  log.warn(by_client ? "connections of a client that has as many as one may have are refused"
-                     : "connections are refused: there are as many as this server may have",
-           {{"client", client}, {"limit", limit}, {"refused", count}});
+Admission ServerState::admit_request(const std::string& client) {
+  if (options.limits.files == 0) return Admission::admitted;
+  std::unique_lock lock(clients_lock_);
+  const Decision decision = take_file(client);
+  return note(decision, client, std::move(lock));
+}
+
+void ServerState::leave_request(const std::string& client) {
+  if (options.limits.files == 0) return;
+  const std::scoped_lock lock(clients_lock_);
+  give_back_file(client);
+}
+
+ServerState::Decision ServerState::take_connection(const std::string& client) {
+  const Limits& limits = options.limits;
+  if (open_connections() >= limits.connections) return {Admission::server_full, "connections", limits.connections};
+  if (!clients_.take(client)) return {Admission::client_full, "connections", limits.connections_per_client};
+  const Decision socket = take_file(client);
+  if (socket.admission != Admission::admitted) clients_.give_back(client);
+  return socket;
+}
+
+ServerState::Decision ServerState::take_file(const std::string& client) {
+  const std::size_t limit = options.limits.files;
+  if (limit != 0 && files_taken_ >= limit) return {Admission::server_full, "open files", limit};
+  if (!files_.take(client)) return {Admission::client_full, "open files", files_.most()};
+  ++files_taken_;
+  return {};
+}
+
+void ServerState::give_back_file(const std::string& client) {
+  files_.give_back(client);
+  --files_taken_;
+}
+
+Admission ServerState::note(Decision decision, const std::string& client, std::unique_lock<std::mutex> lock) {
+  if (decision.admission == Admission::admitted) return decision.admission;
+  const bool by_client = decision.admission == Admission::client_full;
+  const auto unsaid = (by_client ? client_full_pace_ : server_full_pace_).count(clock->boot());
+  lock.unlock();
+  refused.fetch_add(1, std::memory_order_relaxed);
+  if (by_client) refused_clients.fetch_add(1, std::memory_order_relaxed);
+  if (unsaid) {
+    log.warn(by_client ? "connections of a client that has as many as one may have are refused"
+                       : "connections are refused: there are as many as this server may have",
+             {{"client", client}, {"limit", decision.limit}, {"of", decision.of}, {"refused", *unsaid}});
+  }
+  return decision.admission;
 }
 
 LoopState::LoopState(ServerState& s, io::asio::Loop& l, io::Executor& e)

@@ -46,12 +46,27 @@ struct ServerState {
   Admission admit(const std::string& client);
   // An admitted connection has ended.
   void leave(const std::string& client);
+  // The same for a request of an admitted connection. Costs nothing unless Limits::files is set.
+  Admission admit_request(const std::string& client);
+  void leave_request(const std::string& client);
 
  private:
-  void log_refusals(Admission why, const std::string& client, std::uint64_t count);
+  struct Decision {
+    Admission admission = Admission::admitted;
+    std::string_view of;  // what there are too many of
+    std::size_t limit = 0;
+  };
+  // With clients_lock_ held.
+  Decision take_connection(const std::string& client);
+  Decision take_file(const std::string& client);
+  void give_back_file(const std::string& client);
+  // Counts and logs a refusal; gives up `lock`, of clients_lock_, before it logs.
+  Admission note(Decision decision, const std::string& client, std::unique_lock<std::mutex> lock);
 
-  std::mutex clients_lock_;  // taken once at each end of a connection
+  std::mutex clients_lock_;  // taken once at each end of a connection, and of a request if files are counted
   Shares clients_;           // connections that are open
+  Shares files_;
+  std::size_t files_taken_ = 0;  // also where clients have no shares
   io::LogPace server_full_pace_;
   io::LogPace client_full_pace_;
 };

@@ -34,6 +34,10 @@ struct Limits {
   // closed. 0: no limit. A connection has one request under way at a time, also of those that are pipelined, so this
   // bounds a client's requests too.
   std::size_t connections_per_client = share_of_one(default_connections);
+  // Open files of all connections together: one for each, and another while it has a request under way (for the blob
+  // that it sends, or the member that it asks). Shared among clients and refused like connections, but a request can be
+  // refused too, which ends its connection. 0: there are enough, and they are not counted.
+  std::size_t files = 0;
   std::size_t drain_body = 1024 * 1024;  // unread request body that is thrown away to keep a connection
   // From the first byte to the end of the header; and of all that is thrown away of an unread body.
   io::Duration header_timeout = std::chrono::seconds(10);

@@ -22,11 +22,24 @@ Refusal refusal_of(Admission admission) {
   return {503, "this server has as many connections as it is allowed to; try again later"};
 }
 
+// Gives back what an admitted request has taken.
+class UnderWay {
+ public:
+  UnderWay(ServerState& server, const std::string& client) : server_(server), client_(client) {}
+  ~UnderWay() { server_.leave_request(client_); }
+  UnderWay(const UnderWay&) = delete;
+  UnderWay& operator=(const UnderWay&) = delete;
+
+ private:
+  ServerState& server_;
+  const std::string& client_;
+};
+
 }  // namespace
 
 io::Task<void> serve_session(LoopState& loop, Accepted accepted) {
   const bool admitted = accepted.admission == Admission::admitted;
-  const std::string network = std::move(accepted.network);
+  const std::string network = accepted.network;
   {
     Session session(loop, std::move(accepted));
     co_await session.run();
@@ -43,6 +56,7 @@ Session::Session(LoopState& loop, Accepted accepted)
     : loop_(loop),
       channel_(loop, accepted.descriptor),
       peer_{.client = std::move(accepted.client), .client_port = accepted.port, .tls = false, .certificate_name = {}},
+      network_(std::move(accepted.network)),
       admission_(accepted.admission) {
   member_ = loop_.enter_session(*this);
 }
@@ -203,6 +217,11 @@ io::Task<bool> Session::exchange() {
     co_return false;
   }
   if (!certificate_holds()) co_return false;  // as if it had been idle for too long: a new one is refused
+  if (const Admission admission = loop_.server.admit_request(network_); admission != Admission::admitted) {
+    co_await refuse(refusal_of(admission));
+    co_return false;
+  }
+  const UnderWay under_way(loop_.server, network_);
   request.connection = peer_;
   IncomingBody body(channel_, {.what = "the request body",
                                .length = request.content_length.value_or(0),

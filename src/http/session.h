@@ -62,6 +62,7 @@ class Session {
   Channel channel_;
   LoopState::Sessions::iterator member_;
   Connection peer_;
+  std::string network_;
   std::shared_ptr<TlsContext> verified_by_;  // the certificate behind peer_.certificate_name; null: there is no name
   std::uint64_t answered_ = 0;
   std::uint32_t in_a_row_ = 0;  // requests answered without a wait between them

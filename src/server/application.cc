@@ -20,7 +20,6 @@
 #include "server/config/units.h"
 #include "server/data_folder.h"
 #include "server/import.h"
-#include "server/open_files.h"
 #include "server/service_manager.h"
 #include "server/start_pages.h"
 #include "server/version.h"
@@ -147,7 +146,8 @@ Result<void> Application::start() {
   watch_files();  // from before they are read: a start may take long
   random_ = io::asio::real_random();
   disk_ = io::asio::posix_disk();
-  find_limits();
+  const auto member = is_member(*disk_, config_, join_);
+  fitted_ = find_limits(config_.http.limits, member && *member, log_);
   HANSA_TRY(auto settings, auth_settings(config_, log_));
   loops_ = std::make_unique<io::asio::EventLoops>();
   HANSA_CHECK(start_node());
@@ -155,21 +155,6 @@ Result<void> Application::start() {
   HANSA_CHECK(import_layouts());
   HANSA_CHECK(listen());
   return open_doors();
-}
-
-// The limits in force; what the system does not allow is said, and said louder if somebody asked for it.
-void Application::find_limits() {
-  const std::uint64_t files = raise_open_files();
-  const auto member = is_member(*disk_, config_, join_);
-  limits_ = fit(config_.http.limits, member && *member ? files - member_connections(files) : files);
-  if (limits_ == config_.http.limits) return;
-  const std::string_view text = "the limit of open files allows fewer connections or uploads; raise it (LimitNOFILE)";
-  const LogFields fields = {{"open_files", files}, {"connections", limits_.connections}, {"uploads", limits_.uploads}};
-  if (config_.http.limits == config::Limits{}) {
-    log_.info(text, fields);
-  } else {
-    log_.warn(text, fields);
-  }
 }
 
 Result<void> Application::start_node() {
@@ -185,12 +170,11 @@ Result<void> Application::start_node() {
                     .log = log_,
                     .traffic = &traffic_};
   node::Options options = node_options(config_);
-  // Of the files that may be open, which connections and uploads need, too.
-  options.open_blobs = std::min<std::size_t>(options.open_blobs, raise_open_files() / 16);
-  options.max_uploads = limits_.uploads;
-  options.max_uploads_per_client = limits_.uploads_per_client;
-  options.max_upload_bytes = limits_.upload_bytes;
-  options.max_upload_bytes_per_client = limits_.upload_bytes_per_client;
+  options.open_blobs = fitted_.open_blobs;
+  options.max_uploads = fitted_.limits.uploads;
+  options.max_uploads_per_client = fitted_.limits.uploads_per_client;
+  options.max_upload_bytes = fitted_.limits.upload_bytes;
+  options.max_upload_bytes_per_client = fitted_.limits.upload_bytes_per_client;
   const auto stop = [this] { return start_is_to_stop(); };
   HANSA_TRY(const bool member, is_member(*disk_, config_, join_));
   if (member) {
@@ -256,8 +240,9 @@ Result<void> Application::listen() {
   options.tls = config_.http.tls;
   options.limits.transfer_timeout = config_.http.transfer_timeout;
   options.limits.least_progress = http::least_progress_of_clients;
-  options.limits.connections = limits_.connections;
-  options.limits.connections_per_client = limits_.connections_per_client;
+  options.limits.connections = fitted_.limits.connections;
+  options.limits.connections_per_client = fitted_.limits.connections_per_client;
+  options.limits.files = fitted_.connection_files;
   options.traffic = &traffic_;
   http::Handler handler = api::make_handler(std::move(services), api::distribution::routes());
   HANSA_TRY(server_, http::listen(*loops_, std::move(options), std::move(handler), log_));

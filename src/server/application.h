@@ -24,6 +24,7 @@
 #include "server/config/config.h"
 #include "server/control.h"
 #include "server/log.h"
+#include "server/open_files.h"
 #include "server/watch.h"
 
 namespace hansa::server {
@@ -49,7 +50,6 @@ class Application {
   const config::Config& config() const { return config_; }
 
  private:
-  void find_limits();
   Result<void> start_node();
   bool start_is_to_stop();
   Result<void> import_layouts();
@@ -65,7 +65,7 @@ class Application {
   void watch_files();
 
   config::Config config_;
-  config::Limits limits_;  // in force
+  Fitted fitted_;  // the limits in force
   io::Clock& clock_;
   ServerLog& log_;
   std::unique_ptr<ServerLog> audit_;  // null: none is kept

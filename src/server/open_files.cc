@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "node/node.h"
+
 namespace hansa::server {
 namespace {
 
 constexpr std::uint64_t files_of_our_own = 256;  // stores, logs, event loops, members
-constexpr std::uint64_t files_per_connection = 2;
+constexpr std::uint64_t files_at_work = 2;       // of a connection
 constexpr std::uint64_t least_connections = 16;
 constexpr std::uint64_t least_uploads = 4;
 
@@ -37,12 +39,37 @@ std::size_t member_connections(std::uint64_t files) {
   return static_cast<std::size_t>(std::clamp(files / 8, least_connections, most));
 }
 
-config::Limits fit(config::Limits wanted, std::uint64_t files) {
-  lower(wanted.uploads, wanted.uploads_per_client, std::max(least_uploads, files / 4));
-  const std::uint64_t taken = files_of_our_own + wanted.uploads;
-  const std::uint64_t left = files > taken ? files - taken : 0;
-  lower(wanted.connections, wanted.connections_per_client, std::max(least_connections, left / files_per_connection));
-  return wanted;
+std::size_t Fitted::at_work() const {
+  return connection_files == 0 ? limits.connections : connection_files / files_at_work;
+}
+
+Fitted fit(config::Limits wanted, std::uint64_t files) {
+  Fitted out{.limits = wanted};
+  config::Limits& limits = out.limits;
+  out.open_blobs = static_cast<std::size_t>(std::min<std::uint64_t>(node::Options{}.open_blobs, files / 16));
+  lower(limits.uploads, limits.uploads_per_client, std::max(least_uploads, files / 4));
+  const std::uint64_t taken = files_of_our_own + out.open_blobs + limits.uploads;
+  const std::uint64_t left = std::max(least_connections * files_at_work, files > taken ? files - taken : 0);
+  lower(limits.connections, limits.connections_per_client, left - left / 4);
+  if (limits.connections > left / files_at_work) out.connection_files = static_cast<std::size_t>(left);
+  return out;
+}
+
+Fitted find_limits(const config::Limits& wanted, bool member, Logger& log) {
+  const std::uint64_t files = raise_open_files();
+  const Fitted fitted = fit(wanted, member ? files - member_connections(files) : files);
+  if (fitted.limits == wanted && fitted.connection_files == 0) return fitted;
+  const std::string_view text = "the limit of open files allows fewer connections or uploads; raise it (LimitNOFILE)";
+  const LogFields fields = {{"open_files", files},
+                            {"connections", fitted.limits.connections},
+                            {"at_work", fitted.at_work()},
+                            {"uploads", fitted.limits.uploads}};
+  if (wanted == config::Limits{}) {
+    log.info(text, fields);
+  } else {
+    log.warn(text, fields);
+  }
+  return fitted;
 }
 
 }  // namespace hansa::server

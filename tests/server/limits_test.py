@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import resource
 import select
 import socket
 import sys
@@ -108,6 +109,20 @@ class Greedy(ht.TestCase):
                          self.metric(server, 'hansa_connections_refused_per_client'))
         self.assertGreaterEqual(self.metric(server, 'hansa_connections_refused_per_client'), len(refusals))
         self.logged_now_and_then(server, 'as many as one may have')
+
+    def test_with_few_open_files_more_connections_may_wait_than_work(self):
+        few = {'preexec_fn': lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (512, 512))}
+        server = self.server('few', config={'http': {'limits': {'connectionsPerClient': 0}}}, run_as=few)
+        said = next(json.loads(line) for line in server.log().splitlines() if 'LimitNOFILE' in line)
+        held, _ = self.take_connections(server, said['connections'] - 1)  # the one that asked whether it is ready
+        self.assertGreater(len(held), said['at_work'])
+        answers = []
+        for wire in held:
+            wire.sendall(hc.request(f'PUT /v2/{NAME}/manifests/v1 HTTP/1.1', f'Content-Type: {ht.OCI_MANIFEST}',
+                                    'Content-Length: 100', 'Expect: 100-continue'))
+            answers.append(int(wire.recv(4096).split()[1]))
+        self.assertEqual(set(answers), {100, 503})
+        self.assertTrue(len(held) // 3 <= answers.count(100) <= said['at_work'], answers)
         for wire in held:
             wire.close()
         ht.wait_for(lambda: self.ask(server, GREEDY).status == 200, PATIENCE, 'the client that closed its connections is served')
