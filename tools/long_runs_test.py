@@ -5,7 +5,7 @@ import io
 import pathlib
 import subprocess
 import tempfile
-import unittest
+import unittest.mock
 
 import fuzz
 import seeds
@@ -61,6 +61,17 @@ class LongRuns(unittest.TestCase):
         total = seeds.run([self.script('sim', SIMULATOR)], range(1, 1001), keep=kept.append)
         self.assertEqual(total.failed, 1)
         self.assertIn(kept[-1].seeds, range(250 - seeds.PART, 250))
+
+    def test_a_count_goes_on_behind_its_own_row(self):
+        simulator = self.script('sim', f'seq "$4" $(($4 + $2 - 1)) >>{self.root}/ran\n{SIMULATOR}')
+        self.write('tools/rooms.txt', 'sim : base\n')
+        self.write('docs/seeds.md', '| a | b | c |\n|---|---|---|\n')
+        self.enterContext(unittest.mock.patch.multiple(seeds, ROOT=self.root, PROGRAM=simulator))
+        self.enterContext(unittest.mock.patch.dict('os.environ'))
+        for options in ('--seeds 2', '--seeds 2 --from 11', '--seeds 4 --from 11', '--seeds 3'):
+            with unittest.mock.patch('sys.argv', ['sim', '--keep', *options.split()]):
+                self.assertEqual(seeds.main(), 0)
+        self.assertEqual(sorted(map(int, (self.root / 'ran').read_text().split())), [1, 2, 3, 11, 12, 13, 14])
 
     def test_a_sanitizers_report_fails_a_run_whatever_its_command_says(self):
         def run(text):
