@@ -194,8 +194,8 @@ class TestCluster:
 
     def pause(self, pid):
         assert pid, 'it does not run'
-        tool.send(pid, signal.SIGSTOP)
         self.stopped.add(pid)
+        freeze(pid)
 
     def resume(self, pid):
         tool.send(pid, signal.SIGCONT)
@@ -325,13 +325,30 @@ class TestCluster:
             return read_view(pathlib.Path(folder) / 'view.db')
 
 
+def freeze(pid):
+    """Returns when all its threads stand, or it is gone: on a busy machine some go on for a while after the signal."""
+    def stands(thread):
+        try:
+            return (thread / 'stat').read_text().rsplit(')', 1)[1].split()[0] in 'TZX'
+        except (OSError, IndexError):
+            return True
+
+    def all_stand():
+        try:
+            return all(map(stands, pathlib.Path(f'/proc/{pid}/task').iterdir()))
+        except OSError:
+            return True
+    tool.send(pid, signal.SIGSTOP)
+    ht.wait_for(all_stand, tool.STOP_SECONDS, f'process {pid} stands')
+
+
 def copy_frozen(node, copy):
     """All files of a node and its etcd at one moment, and nothing is told that it happened: a snapshot of a virtual
     machine's disk."""
     processes = [pid for pid in (node.pid, node.etcd_pid) if pid]
-    for pid in processes:
-        tool.send(pid, signal.SIGSTOP)
     try:
+        for pid in processes:
+            freeze(pid)
         shutil.copytree(node.data, copy, ignore=shutil.ignore_patterns('*.sock'))
     finally:
         for pid in processes:

@@ -128,7 +128,12 @@ class EtcdServer {
     pid_ = 0;
   }
   void terminate() { ::kill(pid_, SIGTERM); }  // a clean stop; does not wait
-  void freeze() { ::kill(pid_, SIGSTOP); }
+  // Returns when all its threads stand: on a busy machine some go on answering for a while after the signal.
+  void freeze() {
+    ::kill(pid_, SIGSTOP);
+    int status = 0;
+    HANSA_ASSERT(::waitpid(pid_, &status, WUNTRACED) == pid_ && WIFSTOPPED(status), "etcd stops");
+  }
   void thaw() { ::kill(pid_, SIGCONT); }
 
   // Calls `answers` (which waits a little) until it is true.
