@@ -57,8 +57,10 @@ class Greedy(ht.TestCase):
             headers['Authorization'] = 'Basic ' + base64.b64encode(f'{user}:secret'.encode()).decode()
         return self.ask(server, source, 'POST', f'/v2/{NAME}/blobs/uploads/', headers)
 
-    def metric(self, server, name):
-        return int(float(re.search(rf'^{name} (\S+)$', self.ask(server, HONEST, path='/metrics').body.decode(), re.M)[1]))
+    def metrics(self, server, *names):
+        """Of one scrape."""
+        text = self.ask(server, HONEST, path='/metrics').body.decode()
+        return [int(float(re.search(rf'^{name} (\S+)$', text, re.M)[1])) for name in names]
 
     def logged_now_and_then(self, server, text):
         lines = server.log().count(text)
@@ -105,9 +107,11 @@ class Greedy(ht.TestCase):
             self.assertEqual(self.ask(server, HONEST).status, 200)
         stopping.set()
         hammering.join()
-        self.assertEqual(self.metric(server, 'hansa_connections_refused'),
-                         self.metric(server, 'hansa_connections_refused_per_client'))
-        self.assertGreaterEqual(self.metric(server, 'hansa_connections_refused_per_client'), len(refusals))
+
+        def counted():  # the counts still move while the server works off what the hammer left in its backlog
+            refused, by_share = self.metrics(server, 'hansa_connections_refused', 'hansa_connections_refused_per_client')
+            return refused == by_share >= len(refusals)
+        ht.wait_for(counted, PATIENCE, "every refusal is counted, as one for a client's share")
         self.logged_now_and_then(server, 'as many as one may have')
 
     def test_with_few_open_files_more_connections_may_wait_than_work(self):
@@ -143,7 +147,7 @@ class Greedy(ht.TestCase):
             self.assertGreater(int(answer.headers['Retry-After']), 0)
         self.assertEqual(self.ask(server, GREEDY, 'POST', f'/v2/{NAME}/blobs/uploads/?digest={ht.sha256(b"")}').status, 429)
         server.push_image(NAME, 'v1')  # from the honest client's address
-        self.assertEqual(self.metric(server, 'hansa_uploads_refused_per_client'), LIMITS['uploads'] + 1)
+        self.assertEqual(self.metrics(server, 'hansa_uploads_refused_per_client'), [LIMITS['uploads'] + 1])
         self.logged_now_and_then(server, 'uploads are refused')
         self.assertEqual(self.ask(server, GREEDY, 'DELETE', opened[0].headers['Location']).status, 204)
         self.assertEqual(self.begin(server, GREEDY).status, 202)
