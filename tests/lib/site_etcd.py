@@ -53,6 +53,12 @@ class SiteNode(tool.Node):
         etcd = getattr(self, 'etcd', None)
         return etcd.pid if etcd and etcd.poll() is None else None
 
+    def wait_end(self, pid, seconds):
+        # A process loses its command line before it can be reaped, and until then etcd_pid takes it for running.
+        if pid == self.etcd_pid:
+            return tool.wait_until(lambda: not self.etcd_pid, seconds)
+        return super().wait_end(pid, seconds)
+
     def etcd_request(self, method, path, body=None, timeout=5.0):
         connection = http.client.HTTPConnection('127.0.0.1', self.ports['etcd'], timeout=timeout)
         return tool.etcd_answer(connection, method, path, body)
