@@ -187,6 +187,9 @@ std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart 
   add(out, "auto-compaction-retention", "24h");
   add(out, "heartbeat-interval", "100");
   add(out, "election-timeout", "1000");
+  // The default from 3.5 on. Without it a voter that comes back behind the others unseats their leader, and spoils one
+  // election after the other by terms that it cannot win (Ongaro's thesis, 9.6).
+  add(out, "pre-vote", "true");
   // Else etcd compares where a peer comes from with the addresses of its certificate, and refuses those behind
   // services, load balancers and other translations of addresses. The cluster's own authority says who they are.
   constexpr unsigned features_by_gate = 6;  // from 3.6 on

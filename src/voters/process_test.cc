@@ -138,6 +138,11 @@ TEST(EtcdArguments, OnlyAFounderMayFoundACluster) {
   EXPECT_EQ(state_of(EtcdStart::again), "existing");
 }
 
+TEST(EtcdArguments, AVoterAsksWhetherItCouldWinBeforeItCallsAnElection) {
+  const auto words = etcd_arguments({}, EtcdStart::again, "n1=https://a:1", 4);
+  EXPECT_NE(std::ranges::find(words, "--pre-vote=true"), words.end());
+}
+
 // Were it left beside the data that come next, it would be believed of them.
 TEST_F(EtcdProcessTest, DataAreNotPutAsideWithoutTheLogThatTellsOfThem) {
   write("member/member/wal", "wal");

@@ -45,7 +45,8 @@ class SiteNode(tool.Node):
                 [self.etcd_binary, f'--name=e{self.number}', f'--data-dir={self.etcd_folder}/data',
                  f'--listen-client-urls={self.etcd_url("etcd")}', f'--advertise-client-urls={self.etcd_url("etcd")}',
                  f'--listen-peer-urls={self.etcd_url("etcd_peer")}',
-                 f'--initial-advertise-peer-urls={self.etcd_url("etcd_peer")}', f'--initial-cluster={peers}'],
+                 f'--initial-advertise-peer-urls={self.etcd_url("etcd_peer")}', f'--initial-cluster={peers}',
+                 '--pre-vote=true'],  # the default from 3.5 on; sites are asked to give it to 3.4
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     @property
