@@ -31,8 +31,8 @@ Result<Plan> plan_undrain(const Planning& planning, std::string_view id);
 // its mark leaves out being held by W of them.
 Result<Plan> plan_leave(const Planning& planning, std::string_view id, const TaskHold& task);
 
-// The operator declares a dead member lost. conflict while it is alive; not_found: no such member. The layout follows
-// by the task's holder, and only then may W become 1.
+// The operator declares a dead member lost. conflict while it is alive; not_found: no such member; referenced: no
+// other is in the layout, or alive to come into it. The layout follows by the task's holder, and only then may W be 1.
 Result<Plan> plan_forget(const Planning& planning, std::string_view id);
 
 // The next layout, if one is due; else empty. First out goes whoever is draining or gone, then in comes an active store

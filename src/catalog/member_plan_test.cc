@@ -224,6 +224,20 @@ TEST_F(Members, OnlyADeadMemberIsForgottenAndThenOneCopyIsEnough) {
   EXPECT_EQ(bed.refusal(forgetting("n1")), ErrorCode::referenced);
 }
 
+// As after a restore on a bare machine, which serves a moment before the layout takes it in.
+TEST_F(Members, TheLastOfTheLayoutIsForgottenBesideALiveNewcomerWhichTakesItsPlace) {
+  end_lease("n1");
+  bed.must(starting("n2", record_of("n2")));
+  end_lease("n2");
+  EXPECT_EQ(bed.refusal(forgetting("n1")), ErrorCode::referenced);
+  bed.must(starting("n2", record_of("n2", "2")));
+  bed.must(forgetting("n1"));
+  EXPECT_TRUE(changes());
+  EXPECT_TRUE(changes());
+  EXPECT_EQ(layout().members, (std::vector<std::string>{"n2"}));
+  EXPECT_EQ(layout().write_copies, 1U);
+}
+
 TEST_F(Members, AForgottenMemberThatReturnsHoldsNothing) {
   join("n2");
   hold("n1");

@@ -42,6 +42,10 @@ bool contains(const std::vector<std::string>& members, std::string_view id) {
   return std::ranges::find(members, id) != members.end();
 }
 
+bool may_join(const Member& node, const LayoutRecord& layout) {
+  return !contains(layout.members, node.id) && node.record.state == "active" && node.record.role == "store";
+}
+
 }  // namespace
 
 Result<Plan> plan_alive(const Planning& planning, std::string_view id, const AliveRecord& alive, meta::LeaseId lease) {
@@ -184,11 +188,14 @@ Result<Plan> plan_forget(const Planning& planning, std::string_view id) {
   HANSA_TRY(const auto layout, need_layout(planning));
   bool other = false;
   Draft draft(planning.operation);
-  for (const std::string& member : layout.record.members) {
-    if (member == id) continue;
-    HANSA_TRY(const auto record, planning.view.node(member));
-    if (!record || record->record.state != "active") continue;
-    draft.same(keys::node(member), record->mod);
+  HANSA_TRY(const auto nodes, planning.view.nodes());
+  for (const Member& member : nodes) {
+    if (member.id == id || member.record.state != "active") continue;
+    // One that lives serves before the layout has taken it in, which is only a matter of time then (ADR 11).
+    HANSA_TRY(const Revision sign, planning.view.mod_of(keys::alive(member.id)));
+    const bool comes = sign != 0 && may_join(member, layout.record);
+    if (!comes && !contains(layout.record.members, member.id)) continue;
+    draft.same(keys::node(member.id), member.mod);
     other = true;
   }
   if (!other) return make_error(ErrorCode::referenced, "node " + std::string(id) + " is the only member left");
@@ -208,10 +215,6 @@ struct Due {  // the one change of the members
   const Member* joins = nullptr;
   bool at_once = false;  // whatever the others still owe
 };
-
-bool may_join(const Member& node, const LayoutRecord& layout) {
-  return !contains(layout.members, node.id) && node.record.state == "active" && node.record.role == "store";
-}
 
 // A live member outside the layout, if too few inside can give receipts; else null. The layout is never settled if one
 // of them died before its mark (ADR 11).
