@@ -1,22 +1,49 @@
 #include "pki/mac.h"
 
+#include <openssl/core_names.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 
 #include <array>
+#include <memory>
 
 #include "base/assert.h"
 #include "base/bytes.h"
 
 namespace hansa::pki {
+namespace {
+
+const unsigned char* bytes_of(std::string_view text) {
+  return reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data());  // null: "the key of before"
+}
+
+// To be copied. Made once per process: OpenSSL 3 looks algorithms up by name, which costs more than the MAC.
+const EVP_MAC_CTX* hmac_sha256() {
+  static const EVP_MAC_CTX* const pattern = [] {
+    EVP_MAC* hmac = EVP_MAC_fetch(nullptr, "HMAC", nullptr);
+    EVP_MAC_CTX* context = hmac == nullptr ? nullptr : EVP_MAC_CTX_new(hmac);
+    EVP_MAC_free(hmac);
+    std::string digest = "SHA2-256";
+    const std::array options = {OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest.data(), 0),
+                                OSSL_PARAM_construct_end()};
+    HANSA_ASSERT(context != nullptr && EVP_MAC_init(context, bytes_of(""), 0, options.data()) == 1,
+                 "OpenSSL provides HMAC-SHA256");
+    return context;
+  }();
+  return pattern;
+}
+
+}  // namespace
 
 std::string hmac_sha256_hex(std::string_view key, std::string_view message) {
+  const std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)> context(EVP_MAC_CTX_dup(hmac_sha256()),
+                                                                          EVP_MAC_CTX_free);
   std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
-  unsigned length = 0;
-  const auto* made = HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-                          reinterpret_cast<const unsigned char*>(message.data()), message.size(), hash.data(), &length);
-  HANSA_ASSERT(made != nullptr, "HMAC-SHA256 of bytes in memory cannot fail");
+  std::size_t length = 0;
+  const bool made = context != nullptr && EVP_MAC_init(context.get(), bytes_of(key), key.size(), nullptr) == 1 &&
+                    EVP_MAC_update(context.get(), bytes_of(message), message.size()) == 1 &&
+                    EVP_MAC_final(context.get(), hash.data(), &length, hash.size()) == 1;
+  HANSA_ASSERT(made, "HMAC-SHA256 of bytes in memory cannot fail");
   return hex_encode({reinterpret_cast<const std::byte*>(hash.data()), length});
 }
 
