@@ -27,7 +27,7 @@ class RealStore final : public Store {
  public:
   RealStore(io::Disk& disk, io::Clock& clock, Logger& log, StoreOptions options, std::vector<Projection*> projections)
       : options_(std::move(options)),
-        vfs_(disk, clock),
+        vfs_(disk, clock, options_.database.full_sync ? Vfs::LogWrites::gathered : Vfs::LogWrites::at_once),
         readers_(vfs_, options_.database),
         writer_(vfs_, options_.database, std::move(projections), log),
         feed_(std::make_shared<Feed>(options_.history, options_.history_bytes)) {}
@@ -148,12 +148,13 @@ Result<void> RealStore::check_last_log() {
 }
 
 Result<void> RealStore::enqueue(Waiting waiting) {
-  const std::lock_guard guard(mutex_);
+  std::unique_lock lock(mutex_);
   if (closing_) return make_error(ErrorCode::unavailable, "the metadata store is closed");
   if (queue_.size() >= options_.max_waiting) {
     return make_error(ErrorCode::too_many, "too many metadata commits wait; try again later");
   }
   queue_.push_back(std::move(waiting));
+  lock.unlock();  // or the writer wakes only to wait for it
   work_.notify_one();
   return {};
 }

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <new>
 
+#include "meta/sqlite/gathering_file.h"
 #include "meta/sqlite/log_check.h"
 #include "meta/sqlite/vfs_state.h"
 
@@ -249,6 +250,9 @@ int open_file(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
   open->state = of(vfs).state_of(path);
   open->main = (flags & SQLITE_OPEN_MAIN_DB) != 0;
   open->wal = (flags & SQLITE_OPEN_WAL) != 0;
+  if (open->wal && of(vfs).log_writes() == Vfs::LogWrites::gathered) {
+    open->file = std::make_unique<GatheringFile>(std::move(open->file));
+  }
   handle->open = open.release();
   handle->base.pMethods = &io_methods;
   if (out_flags != nullptr) *out_flags = flags;
@@ -315,7 +319,8 @@ void stop_counting_memory() {
 
 }  // namespace
 
-Vfs::Vfs(io::Disk& disk, io::Clock& clock) : disk_(disk), clock_(clock), vfs_(std::make_unique<sqlite3_vfs>()) {
+Vfs::Vfs(io::Disk& disk, io::Clock& clock, LogWrites log_writes)
+    : disk_(disk), clock_(clock), log_writes_(log_writes), vfs_(std::make_unique<sqlite3_vfs>()) {
   stop_counting_memory();
   // The address is unique among those registered at one time.
   name_ = "hansa-" + std::to_string(reinterpret_cast<std::uintptr_t>(this));

@@ -31,7 +31,9 @@ inline constexpr int page_reserve = 8;  // bytes of checksum at a page's end
 
 class Vfs {
  public:
-  Vfs(io::Disk& disk, io::Clock& clock);
+  // `gathered`: only where every commit is synced (gathering_file.h).
+  enum class LogWrites : std::uint8_t { at_once, gathered };
+  Vfs(io::Disk& disk, io::Clock& clock, LogWrites log_writes = LogWrites::at_once);
   ~Vfs();
   Vfs(const Vfs&) = delete;
   Vfs& operator=(const Vfs&) = delete;
@@ -40,6 +42,7 @@ class Vfs {
   struct PathState;  // what all handles of one path share
   io::Disk& disk() { return disk_; }
   io::Clock& clock() { return clock_; }
+  LogWrites log_writes() const { return log_writes_; }
   std::shared_ptr<PathState> state_of(const std::string& path);
 
   // Before the first connection to `path`. True: there was a WAL, so the last process did not close the database.
@@ -52,6 +55,7 @@ class Vfs {
  private:
   io::Disk& disk_;
   io::Clock& clock_;
+  const LogWrites log_writes_;
   std::string name_;
   std::unique_ptr<sqlite3_vfs> vfs_;
   std::mutex mutex_;

@@ -197,16 +197,20 @@ Result<Writer::Outcome> Writer::apply_one(const Commit& commit, Revision next) {
 }
 
 Result<Change> Writer::put(const std::string& key, std::string_view value, LeaseId lease, Revision next) {
-  HANSA_TRY(auto write,
-            connection_->prepare("INSERT INTO kv(k,v,c,m,n,l) VALUES(?1,?2,?3,?3,1,?4) ON CONFLICT(k) DO UPDATE SET "
-                                 "v=excluded.v, m=excluded.m, n=n+1, l=excluded.l RETURNING c,n"));
+  Change change;
+  change.now = {key, std::string(value), next, next, 1};
+  // Not by RETURNING, for which SQLite makes a temporary table and a statement journal.
+  HANSA_TRY(auto read, connection_->prepare("SELECT c,n FROM kv WHERE k=?1"));
+  HANSA_TRY(const bool known, read.bind(1, std::string_view(key)).step());
+  if (known) {
+    change.now.create = static_cast<Revision>(read.column_int(0));
+    change.now.version = static_cast<std::uint64_t>(read.column_int(1)) + 1;
+  }
+  read.reset();
+  HANSA_TRY(auto write, connection_->prepare(known ? "UPDATE kv SET v=?2, m=?3, n=n+1, l=?4 WHERE k=?1"
+                                                   : "INSERT INTO kv(k,v,c,m,n,l) VALUES(?1,?2,?3,?3,1,?4)"));
   write.bind(1, std::string_view(key)).bind(2, as_bytes(value));
   write.bind(3, static_cast<std::int64_t>(next)).bind(4, static_cast<std::int64_t>(lease));
-  HANSA_TRY(const bool row, write.step());
-  if (!row) return make_error(ErrorCode::internal, "a put returned no row");
-  Change change;
-  change.now = {key, std::string(value), static_cast<Revision>(write.column_int(0)), next,
-                static_cast<std::uint64_t>(write.column_int(1))};
   HANSA_CHECK(write.run());
   return change;
 }
