@@ -121,7 +121,26 @@ bool Catalog::passed_within(io::Duration span) const {
   return began != never && clock_.boot().since_boot.count() - began <= span.count();
 }
 
+io::Task<Result<std::optional<Submitted>>> Catalog::speculate(const Planner& planner) {
+  std::string operation = random_.hex(operation_id_bytes);
+  auto plan = speculation_.plan([&](Snapshot& guess) { return planner(Planning{guess, operation, clock_.wall()}); });
+  if (plan) {
+    HANSA_CO_TRY(const meta::CommitOutcome outcome, co_await commit(*std::move(plan), 0));
+    if (outcome.status == meta::CommitStatus::unknown) co_return ambiguous();
+    if (outcome.status == meta::CommitStatus::committed) {
+      co_return std::optional(Submitted{outcome.revision, true, std::move(operation)});
+    }
+  }
+  speculation_.forget();
+  co_return std::optional<Submitted>();
+}
+
 io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight) {
+  // In a cluster a wrong guess would cost a round of consensus.
+  if (weight == Weight::predictable && changes_ != nullptr) {
+    HANSA_CO_TRY(auto done, co_await speculate(planner));
+    if (done) co_return *std::move(done);
+  }
   bool fenced = false;  // a barrier begun after the request arrived has passed
   for (int attempt = 0; attempt < max_plan_attempts;) {
     const std::string operation = random_.hex(operation_id_bytes);

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "catalog/plan.h"
 #include "catalog/snapshot.h"
+#include "catalog/speculation.h"
 #include "catalog/view.h"
 #include "io/clock.h"
 #include "io/random.h"
@@ -33,8 +34,9 @@ inline constexpr io::Duration base_backoff = std::chrono::milliseconds(1);  // d
 inline constexpr io::Duration max_backoff = std::chrono::milliseconds(200);
 
 using Planner = std::function<Result<Plan>(const Planning&)>;
-// How much a planner looks at: a heavy one at hundreds of records, for which no event loop is held up.
-enum class Weight : std::uint8_t { light, heavy };
+// How much a planner looks at: a heavy one at hundreds of records, for which no event loop is held up; a
+// predictable one at a link that is new as a rule, and at records that seldom change (speculation.h).
+enum class Weight : std::uint8_t { predictable, light, heavy };
 
 struct Submitted {
   Revision revision = 0;  // of the commit; of the snapshot when nothing was to do
@@ -44,7 +46,7 @@ struct Submitted {
 
 class Catalog {
  public:
-  using Read = std::function<Result<std::unique_ptr<meta::sqlite::ReadTransaction>>()>;
+  using Read = Speculation::Read;
 
   // Truth and view in one SQLite file (one node).
   static Result<std::unique_ptr<Catalog>> open(meta::sqlite::Store& store, View& view, io::Clock& clock,
@@ -81,6 +83,7 @@ class Catalog {
   Catalog(meta::MetadataStore& store, Read read, View& view, io::Clock& clock, io::Random& random, Logger& log);
   Result<void> start();
   Result<Revision> learn_tick();  // from the view; the revision at which it was read
+  io::Task<Result<std::optional<Submitted>>> speculate(const Planner& planner);  // empty: nothing happened
   io::Task<Result<meta::CommitOutcome>> after_refusal(meta::Commit commit, Revision planned_at, Error refusal);
   // What became of an unknown commit that conflicts now: committed, conflict (it never happened: plan anew), unknown.
   Result<meta::CommitOutcome> judge(const meta::Commit& commit, Revision planned_at, bool repeatable);
@@ -96,6 +99,7 @@ class Catalog {
   io::Random& random_;
   Logger& log_;
   DecodeCaches decoded_;
+  Speculation speculation_{read_, decoded_};
   std::atomic<TickNumber> newest_tick_ = 0;
   std::atomic<bool> tick_untold_ = false;             // the view was read anew without a word about the tick
   std::atomic<std::int64_t> last_barrier_ = never;    // boot time at which the last one that passed began, nanoseconds

@@ -184,7 +184,8 @@ io::Task<Result<void>> Service::link(oci::RepositoryName repository, oci::Digest
     catalog::LinkUpload upload{.repository = repository, .digest = digest, .size = size, .receipts = fresh};
     return [upload = std::move(upload)](const catalog::Planning& planning) { return plan_link(planning, upload); };
   };
-  co_return co_await submit_with_receipts(digest, size, std::move(receipt), std::move(relayed), std::move(plan));
+  co_return co_await submit_with_receipts(digest, size, std::move(receipt), std::move(relayed), std::move(plan),
+                                          catalog::Weight::predictable);
 }
 
 io::Task<Result<void>> Service::load_one(catalog::Snapshot::Unloaded entry) {
