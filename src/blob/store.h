@@ -111,6 +111,9 @@ class BlobStore {
   // Staging. `id` is a file-name-safe session id. create: exists error if there is one; reopen: not_found(upload).
   virtual io::Task<Result<std::shared_ptr<StagedBlob>>> create_staged(std::string id, oci::Algorithm algorithm) = 0;
   virtual io::Task<Result<std::shared_ptr<StagedBlob>>> reopen_staged(std::string id, oci::Algorithm algorithm) = 0;
+  // As create_staged(), for an id that was never used; but its file may be made only by the first append, be it of
+  // nothing, or by finish(). Until then it cannot be listed, read or reopened.
+  virtual io::Task<Result<std::shared_ptr<StagedBlob>>> reserve_staged(std::string id, oci::Algorithm algorithm);
   // Takes in a file of the same medium as a staged blob and hashes it: no bytes are copied, the original keeps its name
   // and must not be written to any more. unsupported when it cannot be linked: it lies elsewhere, it is another user's,
   // or there are no links.
@@ -125,6 +128,9 @@ class BlobStore {
   // rename over whatever had that name, fsync of the directory. On success the blob is durable and the staged file
   // gone. A failed fsync quarantines the file and is an error (P1). Empty staged files are fine.
   virtual io::Task<Result<Receipt>> finish(std::shared_ptr<StagedBlob> staged, oci::Digest expected) = 0;
+  // An append of `last`, of a chunk at most, and then finish(): in one step where the store can.
+  virtual io::Task<Result<Receipt>> finish_with(std::shared_ptr<StagedBlob> staged, std::string last,
+                                                oci::Digest expected);
 
   // Small content (manifests) in one step, same promises.
   virtual io::Task<Result<Receipt>> put(oci::Digest digest, std::string content) = 0;

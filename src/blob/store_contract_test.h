@@ -372,6 +372,30 @@ TYPED_TEST_P(BlobStoreContract, TellsWhichBlobsHaveNoFile) {
   EXPECT_EQ(read_blob(this->rig, digest_of("here")).value(), "here");
 }
 
+TYPED_TEST_P(BlobStoreContract, KeepsAReservedBlobFromItsFirstAppendOn) {
+  ASSERT_TRUE(this->wait(this->wait(this->store().reserve_staged("kept", oci::Algorithm::sha256)).value()->append({})));
+  EXPECT_FALSE(this->wait(this->store().reserve_staged("../elsewhere", oci::Algorithm::sha256)));
+  this->rig.restart();
+  EXPECT_EQ(this->wait(this->store().reopen_staged("kept", oci::Algorithm::sha256)).value()->size(), 0u);
+}
+
+TYPED_TEST_P(BlobStoreContract, TakesTheLastBytesWithTheEndAndVerifiesThem) {
+  const auto reserved = [this](const char* id) {
+    return this->wait(this->store().reserve_staged(id, oci::Algorithm::sha256)).value();
+  };
+  EXPECT_EQ(this->wait(this->store().finish_with(reserved("wrong"), "these", digest_of("those"))).error().code,
+            ErrorCode::invalid);
+  EXPECT_FALSE(this->wait(this->store().stat(digest_of("those"))));
+  const auto staged = reserved("right");
+  ASSERT_TRUE(this->wait(this->store().finish_with(staged, "all", digest_of("all"))));
+  EXPECT_FALSE(staged->usable());
+  const auto other = digest_of("other", oci::Algorithm::sha512);
+  ASSERT_TRUE(this->wait(this->store().finish_with(reserved("other"), "other", other)));
+  this->rig.restart();
+  EXPECT_EQ(read_blob(this->rig, digest_of("all")).value(), "all");
+  EXPECT_EQ(read_blob(this->rig, other).value(), "other");
+}
+
 REGISTER_TYPED_TEST_SUITE_P(BlobStoreContract, ReturnsTheBytesOfEverySize, ReturnsAnyRange, TellsWhatItVerified,
                             RefusesAWrongDigestAndChangesNothing, AcceptsAnotherAlgorithmAtTheEnd,
                             PutsSmallContentUnderItsDigestOnly, SaysNotFoundOfABlobThatIsNotHere,
@@ -381,6 +405,7 @@ REGISTER_TYPED_TEST_SUITE_P(BlobStoreContract, ReturnsTheBytesOfEverySize, Retur
                             ListsAllBlobsOnceInOrderPageByPage, SweepsOnlyTwoTicksAfterTheStartAndTheLastReceipt,
                             SweepsManyInOneCallAndEachByItsOwnRight, PutsTheTrashBackAndLeavesWhatCameAnew,
                             KeepsWhatIsBeingReadAndEmptiesTheTrashATickLater, ScrubsSoundBlobsWithoutComplaint,
-                            TellsWhichBlobsHaveNoFile);
+                            TellsWhichBlobsHaveNoFile, KeepsAReservedBlobFromItsFirstAppendOn,
+                            TakesTheLastBytesWithTheEndAndVerifiesThem);
 
 }  // namespace hansa::blob

@@ -1,24 +1,11 @@
 #include "node/node.h"
 
 #include <algorithm>
-#include <atomic>
 
-#include "blob/disk/disk_store.h"
-#include "catalog/catalog.h"
-#include "cluster/status.h"
-#include "io/scope.h"
 #include "io/wait.h"
-#include "meta/sqlite/store.h"
 #include "node/backup.h"
-#include "node/cluster_side.h"
-#include "node/data_folder.h"
-#include "node/identity_file.h"
-#include "node/traffic_watch.h"
+#include "node/real_node.h"
 #include "node/view_exchange.h"
-#include "node/view_fetch.h"
-#include "registry/service.h"
-#include "upkeep/counters.h"
-#include "upkeep/upkeep.h"
 
 namespace hansa::node {
 namespace {
@@ -26,88 +13,7 @@ namespace {
 constexpr std::string_view software_version = "0.1.0";
 constexpr io::Duration alive_ttl = std::chrono::seconds(2);
 
-class RealNode final : public Node {
- public:
-  RealNode(Ports ports, Options options)
-      : ports_(ports),
-        options_(std::move(options)),
-        folder_(ports.disk, ports.log,
-                {.root = options_.root, .reserve = options_.reserve, .displaced = options_.displaced}),
-        identity_file_(ports.disk, options_.root),
-        scope_(ports.executor) {}
-
-  io::Task<Result<void>> open();
-  void stand_aside() override {
-    if (side_) side_->stand_aside();
-  }
-  io::Task<void> stop() override;
-  registry::Registry& registry() override { return *registry_; }
-  std::string secret() const override { return options_.cluster ? options_.cluster->secret : identity_.secret; }
-  Status status() override;
-  bool ready() const override { return ready_ && !(side_ && side_->displaced()); }
-  io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
-                                            std::uint64_t rate) override {
-    return upkeep_->scrub(std::move(progress), rate);
-  }
-  io::Task<Result<void>> collect() override { return upkeep_->collect(); }
-  io::Task<Result<void>> collect_dry(std::function<void(const std::string&)> tell) override {
-    return upkeep_->dry_run(std::move(tell));
-  }
-  io::Task<Result<upkeep::PutBack>> undo_collection(std::optional<oci::RepositoryName> only,
-                                                    std::function<void(const std::string&)> tell) override {
-    return upkeep_->undo(std::move(only), std::move(tell));
-  }
-  io::Task<Result<std::uint64_t>> back_up(std::string folder) override;
-  io::Task<Result<std::string>> cluster_status() override;
-  meta::MetadataStore& metadata() override { return store(); }
-  catalog::Catalog& catalogue() override { return *catalog_; }
-  void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
-    if (shared_) shared_->set_endpoints(std::move(endpoints));
-  }
-  io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) override;
-
- private:
-  Result<void> open_root();
-  Result<void> open_metadata();
-  Result<void> open_shared();
-  io::Task<Result<void>> await_metadata();
-  meta::MetadataStore& store() { return single_ ? static_cast<meta::MetadataStore&>(*single_) : *shared_; }
-  Result<void> recognise();
-  io::Task<Result<void>> store_identity(std::int64_t measured_ms);
-  io::Task<Result<std::uint64_t>> number_mark();
-  io::Task<void> check_files();
-  io::Task<Result<void>> take_part();
-  io::Task<Result<void>> submit_start();
-  Result<void> open_blobs();
-  void start_upkeep();
-  catalog::NodeRecord self() const;
-  upkeep::Options upkeep_options() const;
-
-  Ports ports_;
-  Options options_;
-  // In the order of their making; destroyed in the reverse one.
-  DataFolder folder_;
-  Identity identity_;
-  IdentityFile identity_file_;
-  bool has_identity_ = false;  // read from the disk, not made now
-  catalog::View view_;
-  std::unique_ptr<meta::sqlite::Store> single_;  // of a single node
-  std::unique_ptr<ViewFetch> view_fetch_;        // of a member of a cluster
-  std::atomic<std::size_t> members_known_ = 1;
-  std::unique_ptr<meta::etcd::Store> shared_;  // of a member of a cluster
-  std::unique_ptr<catalog::Catalog> catalog_;
-  std::unique_ptr<meta::Lease> alive_;  // of a single node
-  std::unique_ptr<ClusterSide> side_;   // of a member of a cluster
-  std::atomic<std::uint64_t> corrupt_ = 0;
-  std::unique_ptr<blob::disk::DiskBlobStore> blobs_;
-  std::unique_ptr<upkeep::Counters> counters_;
-  std::unique_ptr<registry::RegistryService> registry_;
-  std::unique_ptr<upkeep::Upkeep> upkeep_;
-  std::unique_ptr<TrafficWatch> traffic_;  // of a single node; null: nobody counts
-  io::TaskScope scope_;
-  std::atomic<bool> ready_ = false;
-  std::atomic<bool> check_files_ = false;  // a disk that the catalogue did not know: its files are to be hashed
-};
+}  // namespace
 
 Result<void> RealNode::open_root() {
   HANSA_CHECK(folder_.lock());
@@ -389,6 +295,10 @@ io::Task<void> RealNode::stop() {
   co_await io::blocking(io::Pool::metadata, std::move(look));
   if (side_) side_->end();
   co_await scope_.close();
+  if (registry_) {
+    auto kept = co_await registry_->keep_uploads();
+    if (!kept) ports_.log.warn("uploads without bytes must be begun anew", {{"error", kept.error().message}});
+  }
   if (counters_) {
     auto put = co_await io::with_deadline(upkeep::last_flush_limit, counters_->last_flush());
     if (!put) ports_.log.info("the last counted pulls are lost", {{"error", put.error().message}});
@@ -423,68 +333,11 @@ io::Task<Result<std::uint64_t>> RealNode::back_up(std::string folder) {
   co_return co_await node::back_up(parts, std::move(folder));
 }
 
-io::Task<Result<std::string>> RealNode::cluster_status() {
-  if (side_) co_return co_await side_->status();
-  HANSA_CO_TRY(auto view, catalog_->snapshot());
-  HANSA_CO_TRY(auto input, cluster::status_input(view, "", identity_.node));
-  // A single node gives no sign of life: what it would say is known here.
-  const Status now = status();
-  for (auto& member : input.members) {
-    member.state.load.uploads = now.uploads;
-    member.state.load.disk_total = now.disk_total;
-    member.state.load.disk_available = now.disk_available;
-    if (ports_.traffic == nullptr) continue;
-    member.state.load.sent = ports_.traffic->sent();
-    member.state.load.received = ports_.traffic->received();
-  }
-  if (traffic_) input.history = traffic_->show();
-  co_return cluster::status_json(input);
-}
-
 io::Task<Result<std::string>> RealNode::cluster_operation(std::string verb, std::string id) {
   if (side_) co_return co_await side_->operation(std::move(verb), std::move(id));
   co_return make_error(ErrorCode::unsupported, Subject::request,
                        "this node is in no cluster; hansa cluster init makes it the first member of one");
 }
-
-Status RealNode::status() {
-  Status status;
-  if (status.ready = ready(); !ready_) return status;
-  status.uploads = registry_->open_uploads();
-  status.refused_uploads = registry_->refused_uploads();
-  status.swept_records = upkeep_->swept_records();
-  status.swept_blobs = upkeep_->swept_blobs();
-  status.expired_tags = upkeep_->expired_tags();
-  status.corrupt_blobs = corrupt_;
-  status.missing_blobs = upkeep_->missing_blobs();
-  status.scrubbed_bytes = upkeep_->scrubbed_bytes();
-  status.since_scrub = upkeep_->since_scrub();
-  if (shared_) status.metadata = shared_->health();
-  if (side_) {
-    status.view_differences = side_->view_differences();
-    status.redirects = side_->redirects();
-    status.repair = side_->repair();
-    const auto fetched = side_->fetched();
-    status.fetched_blobs = fetched.blobs;
-    status.fetched_bytes = fetched.bytes;
-    const auto count = side_->count_members();
-    status.members = count.all;
-    status.members_alive = count.alive;
-  }
-  if (auto view = catalog_->snapshot()) {
-    if (auto totals = view->totals()) {
-      status.repositories = totals->repositories;
-      status.manifests = totals->manifests;
-    }
-  }
-  if (auto space = ports_.disk.space(options_.root)) {
-    status.disk_total = space->total;
-    status.disk_available = space->available;
-  }
-  return status;
-}
-
-}  // namespace
 
 io::Task<Result<std::unique_ptr<Node>>> Node::start(Ports ports, Options options) {
   auto node = std::make_unique<RealNode>(ports, std::move(options));

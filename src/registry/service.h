@@ -54,6 +54,7 @@ struct RegistryOptions {
 class RegistryService : public Registry {
  public:
   virtual io::Task<Result<std::size_t>> expire_uploads() = 0;
+  virtual io::Task<Result<void>> keep_uploads() = 0;  // for the next process, once no request is under way
   virtual std::size_t open_uploads() const = 0;
   virtual UploadRefusals refused_uploads() const = 0;
   virtual std::uint64_t stale_answers() const = 0;  // since the start, given from the view without a quorum (P6)

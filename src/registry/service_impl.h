@@ -86,6 +86,7 @@ class Service final : public RegistryService {
                                                 std::vector<std::string> types, Page page) override;
 
   io::Task<Result<std::size_t>> expire_uploads() override { return sessions_.expire(); }
+  io::Task<Result<void>> keep_uploads() override { return sessions_.keep(); }
   std::size_t open_uploads() const override { return sessions_.open(); }
   UploadRefusals refused_uploads() const override { return sessions_.refusals(); }
   std::uint64_t stale_answers() const override { return stale_answers_; }
@@ -161,7 +162,7 @@ class Service final : public RegistryService {
   io::Task<Result<void>> receive(UploadSessions::Session& session, Incoming incoming, io::ByteSource& body);
   io::Task<Result<void>> receive_on(UploadSessions::Session& session, Incoming incoming, io::ByteSource& body);
   io::Task<Result<std::size_t>> admit(UploadSessions::Session& session, bool placed, io::ByteSource& body, Bytes out);
-  io::Task<Result<void>> take_in(UploadSessions::Session& session, bool placed, io::ByteSource& body,
+  io::Task<Result<void>> take_in(UploadSessions::Session& session, const Incoming& incoming, io::ByteSource& body,
                                  const std::function<void()>& renew);
   void begin_relay(UploadSessions::Session& session, bool keep, const io::NodeId& except = {});
   io::Task<void> copy_now(UploadSessions::Session& session);

@@ -110,7 +110,10 @@ io::Task<Result<UploadSessions::Hold>> UploadSessions::begin(oci::RepositoryName
     HANSA_CO_CHECK(admit(session->owner));
     sessions_.emplace(session->id, session);
   }
-  auto staged = co_await blobs_.create_staged(session->id, algorithm);
+  // Other members look for the file of a session (session_search.h). Alone, it comes with the first bytes (ADR 13).
+  auto begun = options_.node.empty() ? blobs_.reserve_staged(session->id, algorithm)
+                                     : blobs_.create_staged(session->id, algorithm);
+  auto staged = co_await std::move(begun);
   if (!staged) {
     forget(session->id);
     co_return staged.error();
@@ -165,6 +168,7 @@ io::Task<Result<UploadSessions::Hold>> UploadSessions::acquire(oci::RepositoryNa
 void UploadSessions::release(Session& session) {
   const std::lock_guard guard(mutex_);
   session.busy = false;
+  session.last = std::string();
   session.used = tick_();
   session.received = session.staged ? session.staged->size() : session.stored_size;
   const auto known = sessions_.find(session.id);
@@ -334,6 +338,20 @@ std::size_t UploadSessions::open() const {
 UploadRefusals UploadSessions::refusals() const {
   const std::lock_guard guard(mutex_);
   return refusals_;
+}
+
+io::Task<Result<void>> UploadSessions::keep() {
+  std::vector<Hold> empty;
+  {
+    const std::lock_guard guard(mutex_);
+    for (const auto& [id, session] : sessions_) {
+      if (session->busy || !session->staged || session->staged->size() > 0) continue;
+      session->busy = true;
+      empty.emplace_back(*this, session);
+    }
+  }
+  for (const Hold& held : empty) HANSA_CO_CHECK(co_await held->staged->append({}));
+  co_return Result<void>{};
 }
 
 io::Task<Result<std::size_t>> UploadSessions::expire() {

@@ -74,6 +74,8 @@ class UploadSessions {
     bool unsure = false;
     // Where a body began that broke off and did not say where it belongs: its client may send it again, whole.
     std::optional<std::uint64_t> broke_from;
+    // A whole small blob that came with the closing request: it is written in one step with the syncs (ADR 13).
+    std::string last;
     bool busy = false;
     blob::TickNumber used = 0;
     std::uint64_t received = 0;  // when it was last released
@@ -134,6 +136,8 @@ class UploadSessions {
   // The session succeeded: remember it for a tick.
   void finished(Session& session);
 
+  // Before this process ends: the next one will know those too that have no bytes yet.
+  io::Task<Result<void>> keep();
   // Drops what is idle, here and on the disk; returns how many.
   io::Task<Result<std::size_t>> expire();
   std::size_t open() const;

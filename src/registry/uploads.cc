@@ -133,9 +133,10 @@ io::Task<Result<std::size_t>> Service::admit(UploadSessions::Session& session, b
 }
 
 // What came before an error is kept. `renew`: the relay broke off.
-io::Task<Result<void>> Service::take_in(UploadSessions::Session& session, bool placed, io::ByteSource& body,
-                                        const std::function<void()>& renew) {
+io::Task<Result<void>> Service::take_in(UploadSessions::Session& session, const Incoming& incoming,
+                                        io::ByteSource& body, const std::function<void()>& renew) {
   blob::StagedBlob& staged = *session.staged;
+  const bool placed = !session.unsure;
   const auto buffer = buffers_.take();
   // In a cluster others wait for the bytes and read them next. Alone, whole buffers go past the page cache (ADR 12).
   const bool gather = !cluster_;
@@ -148,7 +149,10 @@ io::Task<Result<void>> Service::take_in(UploadSessions::Session& session, bool p
       got = co_await admit(session, placed, body, room.subspan(filled));
       filled += got.value_or(0);
     } while (gather && got.value_or(0) > 0 && filled < room.size());
-    if (filled > 0) {
+    const bool whole = gather && staged.size() == 0 && got && *got == 0;
+    if (whole && incoming.expected && !incoming.range && filled <= blob::chunk_size) {
+      session.last = as_text(room.first(filled));
+    } else if (filled > 0) {
       const Bytes bytes = room.first(filled);
       auto append = gather && filled == large_upload_buffer ? staged.append_direct(bytes) : staged.append(bytes);
       HANSA_CO_CHECK(co_await std::move(append));
@@ -178,7 +182,6 @@ io::Task<Result<void>> Service::receive_on(UploadSessions::Session& session, Inc
   blob::StagedBlob& staged = *session.staged;
   const auto& range = incoming.range;
   if (range && range->first != staged.size()) co_return out_of_order(staged.size(), range->first);
-  const bool placed = range.has_value() || !session.unsure;
   if (range) session.unsure = false;
   if (cluster_ && (!session.relay || !session.relay->good())) {
     session.relay.reset();
@@ -207,7 +210,7 @@ io::Task<Result<void>> Service::receive_on(UploadSessions::Session& session, Inc
     begin_relay(session, incoming.known_to_client, before);
     if (session.relay) session.relay->resume(scope, staged.size(), 1);
   };
-  auto outcome = co_await take_in(session, placed, body, renew);
+  auto outcome = co_await take_in(session, incoming, body, renew);
   // After an error too: the client may go on after what is here.
   if (session.relay) session.relay->settle();
   co_await scope.join();
@@ -377,7 +380,9 @@ io::Task<Service::Stored> Service::store(UploadSessions::Session& session, oci::
     };
     scope.spawn("finish a relay", other(relay, digest, size, &out.relayed));
   }
-  out.own = co_await blobs_.finish(session.staged, digest);
+  auto own = session.last.empty() ? blobs_.finish(session.staged, digest)
+                                  : blobs_.finish_with(session.staged, std::exchange(session.last, {}), digest);
+  out.own = co_await std::move(own);
   co_await scope.join();
   co_return out;
 }
@@ -397,7 +402,7 @@ io::Task<Result<void>> Service::complete(UploadSessions::Session& session, oci::
     if (!renewed) co_return renewed.error();
     receipt = std::move(*renewed);
   } else {
-    const std::uint64_t size = session.staged->size();
+    const std::uint64_t size = session.staged->size() + session.last.size();
     auto stored = co_await store(session, digest);
     if (!stored.own) co_return std::move(stored.own).error();
     receipt = std::move(*stored.own);

@@ -226,6 +226,33 @@ TEST_F(UploadsTest, IdleSessionsExpireAndUsedOnesDoNot) {
 }
 
 // Uploads that a process before left and nobody continues go too.
+TEST_F(UploadsTest, ASessionWithoutBytesOutlivesARestart) {
+  const auto session = begin().value().session;
+  bed.restart();
+  ASSERT_TRUE(finish(session, "late", digest("late")));
+  EXPECT_EQ(bed.pull_blob("team/app", digest("late")), "late");
+}
+
+TEST_F(UploadsTest, AKilledProcessForgetsOnlySessionsWithoutBytes) {
+  const auto empty = begin().value().session;
+  const auto begun = begin().value().session;
+  ASSERT_TRUE(append(begun, "a"));
+  bed.kill();
+  bed.start();
+  EXPECT_TRUE(fails_with(status(empty), ErrorCode::not_found, Subject::upload));
+  EXPECT_EQ(status(begun)->received, 1U);
+}
+
+TEST_F(UploadsTest, ASmallBlobThatFoundTheDiskFullMayBeSentAgainWhole) {
+  const auto session = begin().value().session;
+  bed.disk.fail({.call = sim::Call::write, .nth = 1, .code = ErrorCode::out_of_space});
+  EXPECT_TRUE(fails_with(finish(session, "small", digest("small")), ErrorCode::out_of_space));
+  bed.disk.clear_faults();
+  EXPECT_EQ(status(session)->received, 0U);
+  ASSERT_TRUE(finish(session, "small", digest("small")));
+  EXPECT_EQ(bed.pull_blob("team/app", digest("small")), "small");
+}
+
 TEST_F(UploadsTest, StrayUploadsExpireAfterARestart) {
   ASSERT_TRUE(append(begin().value().session, "abc"));
   bed.restart();

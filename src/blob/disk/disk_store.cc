@@ -16,6 +16,16 @@ Error no_blob(const oci::Digest& digest) {
   return make_error(ErrorCode::not_found, Subject::blob, "no file of " + digest.text() + " is here");
 }
 
+Error no_staging_id(const std::string& id) {
+  return make_error(ErrorCode::invalid, Subject::upload, "not an upload's id: " + id);
+}
+
+Result<void> check_digest(const oci::Digest& actual, const oci::Digest& expected) {
+  if (actual == expected) return {};
+  return make_error(ErrorCode::invalid, Subject::digest,
+                    "the uploaded bytes have the digest " + actual.text() + ", not " + expected.text());
+}
+
 class Reader final : public BlobReader {
  public:
   Reader(Store& store, std::shared_ptr<OpenBlob> blob) : store_(store), blob_(std::move(blob)) {}
@@ -186,11 +196,18 @@ Result<std::size_t> Store::read_now(OpenBlob& blob, std::uint64_t offset, Bytes 
 
 io::Task<Result<std::shared_ptr<StagedBlob>>> Store::create_staged(std::string id, oci::Algorithm algorithm) {
   auto work = [this, &id, algorithm]() -> Result<std::shared_ptr<StagedBlob>> {
-    if (!is_staging_id(id)) return make_error(ErrorCode::invalid, Subject::upload, "not an upload's id: " + id);
+    if (!is_staging_id(id)) return no_staging_id(id);
     HANSA_TRY(auto file, disk_.open(layout_.staged(id), io::OpenMode::create_new));
     return std::make_shared<DiskStaged>(id, layout_.staged(id), std::move(file), algorithm, headroom_);
   };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
+}
+
+io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reserve_staged(std::string id, oci::Algorithm algorithm) {
+  if (!is_staging_id(id)) co_return no_staging_id(id);
+  auto staged = std::make_shared<DiskStaged>(id, layout_.staged(id), nullptr, algorithm, headroom_);
+  staged->make_file_later(disk_);
+  co_return std::shared_ptr<StagedBlob>(std::move(staged));
 }
 
 io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reopen_staged(std::string id, oci::Algorithm algorithm) {
@@ -259,11 +276,21 @@ io::Task<Result<Receipt>> Store::finish(std::shared_ptr<StagedBlob> staged, oci:
   } else {
     HANSA_CO_TRY(actual, co_await digest_of(file, expected.algorithm()));
   }
-  if (actual != expected) {
-    co_return make_error(ErrorCode::invalid, Subject::digest,
-                         "the uploaded bytes have the digest " + actual.text() + ", not " + expected.text());
-  }
+  HANSA_CO_CHECK(check_digest(actual, expected));
   auto work = [this, &file, &expected] { return install(file, expected); };
+  co_return co_await io::blocking(io::Pool::sync, std::move(work));
+}
+
+io::Task<Result<Receipt>> Store::finish_with(std::shared_ptr<StagedBlob> staged, std::string last,
+                                             oci::Digest expected) {
+  if (staged->algorithm() != expected.algorithm()) {
+    co_return co_await BlobStore::finish_with(std::move(staged), std::move(last), std::move(expected));
+  }
+  auto work = [this, &file = static_cast<DiskStaged&>(*staged), &last, &expected]() -> Result<Receipt> {
+    HANSA_CHECK(file.append_now(as_bytes(last)));
+    HANSA_CHECK(check_digest(file.digest(), expected));
+    return install(file, expected);
+  };
   co_return co_await io::blocking(io::Pool::sync, std::move(work));
 }
 

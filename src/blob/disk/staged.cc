@@ -38,6 +38,10 @@ Result<void> DiskStaged::settle() {
     return make_error(ErrorCode::conflict, Subject::upload,
                       "this upload was finished or given up after a failed write; begin a new one");
   }
+  if (unmade_on_ != nullptr) {
+    HANSA_TRY(file_, unmade_on_->open(path_, io::OpenMode::create_new));
+    unmade_on_ = nullptr;
+  }
   if (!has_tail_) return {};
   HANSA_CHECK(file_->truncate(size_));
   has_tail_ = false;

@@ -26,9 +26,11 @@ class DiskStaged final : public StagedBlob {
 
   const std::string& id() const { return id_; }
   const std::string& path() const { return path_; }
-  // REQUIRES: usable().
+  // Of one that was given no file: settle() makes it.
+  void make_file_later(io::Disk& disk) { unmade_on_ = &disk; }
+  // REQUIRES: settle() has succeeded.
   io::File& file() { return *file_; }
-  bool usable() const override { return file_ != nullptr; }
+  bool usable() const override { return file_ != nullptr || unmade_on_ != nullptr; }
   std::unique_ptr<io::File> take_file() { return std::move(file_); }
   oci::Digest digest() const { return hasher_.digest(); }
   ChunkSums sums() const { return summer_.sums(); }
@@ -59,6 +61,7 @@ class DiskStaged final : public StagedBlob {
   std::uint64_t flushed_ = 0;  // write-back was started up to here
   bool has_tail_ = false;      // a failed append left bytes behind the end
   bool cached_ = true;
+  io::Disk* unmade_on_ = nullptr;
 };
 
 class DiskStagedReader final : public StagedReader {
