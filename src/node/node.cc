@@ -27,6 +27,7 @@ Result<void> RealNode::open_metadata() {
   if (options_.cluster) return open_shared();
   meta::sqlite::StoreOptions options;
   options.database.path = options_.root + "/hansa.db";
+  options.on_own_thread = options_.on_metadata_thread;
   options.own_thread = options_.own_metadata_thread;
   options.history_bytes = options_.history_bytes;
   HANSA_TRY(single_, meta::sqlite::Store::open(ports_.disk, ports_.clock, ports_.log, std::move(options), {&view_}));

@@ -121,6 +121,7 @@ struct Options {
   std::size_t manifest_cache = registry::default_manifest_cache;                 // bytes of bodies kept in memory
   std::size_t history_bytes = meta::default_history_bytes;  // of changes kept in memory for followers
   bool own_metadata_thread = true;                          // false in the simulator
+  std::function<void()> on_metadata_thread;                 // of a single node: called there first; may be empty
   std::uint64_t reserve = 0;  // bytes of the disk that are kept for a start (node/reserve.h); 0: none
   // Another folder lies in the place of `root`: what is done by path would harm it. The server ends the process here,
   // without a clean stop. Called on a pool's thread, perhaps several times. Null: nothing but sweeps stop.

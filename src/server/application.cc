@@ -15,6 +15,7 @@
 #include "api/api.h"
 #include "api/distribution/distribution.h"
 #include "io/asio/posix_disk.h"
+#include "io/asio/scheduling.h"
 #include "node/reserve.h"
 #include "server/auth_settings.h"
 #include "server/config/units.h"
@@ -184,6 +185,7 @@ Result<void> Application::start_node() {
     cluster_->give(ports);
     options.cluster = cluster_->options();
   }
+  options.on_metadata_thread = io::asio::give_way;
   Result<std::unique_ptr<node::Node>> started = make_error(ErrorCode::internal, "the node did not start");
   io::asio::run_until_told(loops_->executor(0), start_into(ports, std::move(options), &started), stop);
   if (!started && started.error().code == ErrorCode::cancelled) return std::move(started).error();
@@ -400,6 +402,8 @@ void Application::say(std::string_view state) {
 void Application::run() {
   const sigset_t set = handled_signals();
   const int signals = ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+  // Not in a cluster, where other members wait for receipts and repairs, with deadlines (ADR 14).
+  if (!cluster_) loops_->put_pulls_first();
   say("READY=1");
   forget_start_pages();
   std::array<pollfd, 3> waits{{{.fd = signals, .events = POLLIN, .revents = 0},

@@ -34,6 +34,30 @@ class Operations(ht.TestCase):
         self.assertNotIn('NOT reachable', shown)
         self.assertNotIn('VOTER', shown)
 
+    def threads(self, server):
+        """Their niceness beyond this process's, by name."""
+        found = {}
+        for thread in pathlib.Path(f'/proc/{server.process.pid}/task').iterdir():
+            niceness = os.getpriority(os.PRIO_PROCESS, int(thread.name)) - os.nice(0)
+            found.setdefault((thread / 'comm').read_text().strip(), []).append(niceness)
+        return found
+
+    def test_a_server_that_may_use_one_core_runs_one_loop(self):
+        cores = os.sched_getaffinity(0)
+        self.addCleanup(os.sched_setaffinity, 0, cores)
+        os.sched_setaffinity(0, {min(cores)})
+        self.assertEqual([name for name in self.threads(self.server()) if name.startswith('loop')], ['loop-0'])
+
+    def test_what_only_pushes_wait_for_gives_way_to_pulls(self):
+        server = self.server()
+        lower = min(10, 19 - os.nice(0))
+        self.assertIn(lower, self.threads(server)['metadata'])  # the writer
+        for number in range(3):  # it may answer a moment before its start is over
+            server.push_image('team/app', f'v{number}')
+        threads = self.threads(server)
+        self.assertEqual(max(threads['sync']), lower)
+        self.assertEqual(threads['loop-0'], [0])
+
     def test_metrics_count_requests(self):
         server = self.server(config={'extensions': {'metrics': {'enable': True, 'prometheus': {'path': '/metrics'}}}})
         server.push_image('team/app', 'v1')

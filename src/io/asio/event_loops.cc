@@ -2,7 +2,6 @@
 
 #include <pthread.h>
 
-#include <algorithm>
 #include <array>
 #include <coroutine>
 #include <exception>
@@ -14,6 +13,7 @@
 
 #include "base/assert.h"
 #include "io/asio/native.h"
+#include "io/asio/scheduling.h"
 #include "io/asio/worker_pool.h"
 
 namespace hansa::io::asio {
@@ -54,7 +54,7 @@ struct EventLoops::Impl {
 };
 
 EventLoops::EventLoops(std::size_t threads, PoolSizes pools) : impl_(std::make_unique<Impl>(pools)) {
-  const std::size_t count = threads != 0 ? threads : std::max<std::size_t>(std::thread::hardware_concurrency(), 1);
+  const std::size_t count = threads != 0 ? threads : usable_cores();
   for (std::size_t i = 0; i < count; ++i) {
     impl_->loops.push_back(std::make_unique<Loop>(
         [impl = impl_.get()](Pool pool, Work work) { impl->pool(pool).submit(std::move(work)); }));
@@ -79,6 +79,10 @@ Loop& EventLoops::loop(std::size_t index) {
 
 Executor& EventLoops::executor(std::size_t index) {
   return loop(index);
+}
+
+void EventLoops::put_pulls_first() {
+  for (WorkerPool* pool : {&impl_->sync, &impl_->metadata, &impl_->upkeep}) pool->give_way();
 }
 
 void EventLoops::stop() {

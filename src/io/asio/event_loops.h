@@ -27,12 +27,14 @@ class Loop;  // an Executor on one io_context; see native.h
 
 class EventLoops {
  public:
-  // `threads` 0: one per core.
+  // `threads` 0: one for each core that this process may use.
   explicit EventLoops(std::size_t threads = 0, PoolSizes pools = {});
   ~EventLoops();  // stop() first
   std::size_t size() const;
   Loop& loop(std::size_t index);
   Executor& executor(std::size_t index);
+  // From now on the pools that no pull waits for (sync, metadata, upkeep) give way where processors are short.
+  void put_pulls_first();
   // Ends the threads after the work already posted. Every TaskScope on them is closed before.
   void stop();
 

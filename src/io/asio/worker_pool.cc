@@ -6,6 +6,8 @@
 #include <system_error>
 #include <utility>
 
+#include "io/asio/scheduling.h"
+
 namespace hansa::io::asio {
 
 WorkerPool::WorkerPool(std::string name, std::size_t limit)
@@ -40,7 +42,13 @@ bool WorkerPool::start_thread() {
   return true;
 }
 
+void WorkerPool::give_way() {
+  const std::lock_guard lock(mutex_);
+  gives_way_ = true;
+}
+
 void WorkerPool::run() {
+  bool gave_way = false;
   std::unique_lock lock(mutex_);
   for (;;) {
     while (queue_.empty()) {
@@ -52,7 +60,9 @@ void WorkerPool::run() {
     {
       Work work = std::move(queue_.front());
       queue_.pop_front();
+      const bool gives_way = gives_way_;
       lock.unlock();
+      if (gives_way && !std::exchange(gave_way, true)) asio::give_way();
       work();
     }  // what the work holds is released here, outside the lock
     lock.lock();

@@ -25,6 +25,8 @@ class WorkerPool {
   // After stop(), and while the system gives the pool not a single thread, the work runs at once on the calling thread,
   // so that nobody waits for ever.
   void submit(Work work);
+  // Each of its threads gives way (scheduling.h) before its next work.
+  void give_way();
   // Runs what was submitted, then ends the threads. Not from one of them. Idempotent.
   void stop();
 
@@ -40,6 +42,7 @@ class WorkerPool {
   std::vector<std::thread> threads_;
   std::size_t idle_ = 0;  // threads inside wake_.wait()
   bool stopping_ = false;
+  bool gives_way_ = false;
 };
 
 }  // namespace hansa::io::asio

@@ -211,6 +211,7 @@ void RealStore::close() {
 }
 
 void RealStore::serve() {
+  if (options_.on_own_thread) options_.on_own_thread();
   while (true) {
     {
       std::unique_lock lock(mutex_);

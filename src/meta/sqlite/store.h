@@ -10,6 +10,7 @@
 // meets is ErrorCode::corrupt; damage found while opening says what to do.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -29,6 +30,7 @@ struct StoreOptions {
   std::size_t history_bytes = default_history_bytes;
   // Where the writer runs: in the server a thread of its own; in the simulator inline on the executor's pool.
   bool own_thread = true;
+  std::function<void()> on_own_thread;  // called there before its first work; may be empty
 };
 
 class Store : public MetadataStore {
