@@ -53,13 +53,19 @@ def measure(case, peers, rounds, progress):
     """Medians by column: 'hansa' and the others that are there."""
     columns = {'hansa': case.hansa, **{column: name for column, name in case.others.items() if name in peers}}
     seen = {column: [] for column in columns}
+    floors = []
     for number in range(rounds):
+        if case.floor:
+            floors.append(case.floor[1]())
         for column, name in columns.items():
             progress.step(f'{case.name}: {name}, round {number + 1}')
             seen[column].append(case.load(peers[name], number))
     figures = {column: {key: statistics.median(value[key] for value in values) for key in ('cpu', 'wall')}
                for column, values in seen.items()}
     row = {'case': case.name, 'unit': case.unit, 'wall_unit': case.wall_unit, 'figures': figures, 'ratios': {}, 'missed': []}
+    if floors:
+        allowed = min(bar * figures[column]['cpu'] for column, bar in case.bars.items() if column in figures)
+        row['floor'] = {'what': case.floor[0], 'cpu': statistics.median(floors), 'allowed': allowed}
     for column in figures:
         if column == 'hansa':
             continue
@@ -82,7 +88,8 @@ def line(row):
                      for column, figure in row['figures'].items())
     ratios = '  '.join(f'{ratio["cpu"]:.2f}x {column}' for column, ratio in row['ratios'].items())
     missed = ''.join(f'  MISSED: {text}' for text in row['missed'])
-    return f'{row["case"]}, CPU {row["unit"]}: {text} | {ratios}{missed}'
+    floor = f'  ({row["floor"]["what"]} alone: {number(row["floor"]["cpu"])})' if 'floor' in row else ''
+    return f'{row["case"]}, CPU {row["unit"]}: {text} | {ratios}{missed}{floor}'
 
 
 def table(rows, rounds, command):
@@ -112,6 +119,23 @@ sends, and syncs what it acknowledges. A blob is fetched once before it is measu
             return f'{ratios[column]["cpu"]:.2f}' + (f' ({bar:.3g})' if bar else '')
         text += (f'| {row["case"]} | CPU {row["unit"]} | {cell("hansa")} | {" | ".join(map(cell, others))} | '
                  f'{" | ".join(map(ratio, others))} |\n')
+    return text + floor_table([row for row in rows if 'floor' in row])
+
+
+def floor_table(rows):
+    if not rows:
+        return ''
+    text = '''
+Beside them in the same rounds, what any server must do that keeps P1, in one thread and without network, HTTP or database
+(`bench/floors.py`); and the CPU that the stricter of the bars allows for everything.
+
+| case | unit | what must be done | that alone | the bars allow | Hansa |
+|---|---|---|---|---|---|
+'''
+    for row in rows:
+        floor = row['floor']
+        text += (f'| {row["case"]} | CPU {row["unit"]} | {floor["what"]} | {number(floor["cpu"])} | {number(floor["allowed"])} | '
+                 f'{number(row["figures"]["hansa"]["cpu"])} |\n')
     return text
 
 

@@ -3,6 +3,8 @@
 alone and while collection, scrubs, slow readers and pushes go on, in one run. The load is open (oha): requests are due at
 their time whether or not earlier ones were answered, so a pause of the server counts for all that came in it.
 """
+import collections
+import contextlib
 import http.client
 import itertools
 import json
@@ -26,6 +28,8 @@ import report  # noqa: E402
 
 OHA = ht.CLIENTS / 'oha'
 SECONDS, ROUNDS = 8, 3
+WARM_SECONDS = 6  # until the first that was pushed is collected
+REST_SECONDS, AT_REST = 30, 0.03  # at most so long until a server takes no more than so much of a core
 WORKERS = 32  # connections that measure what the server takes
 CONNECTIONS = 100  # of the open load
 READERS, READ_BYTES = 200, 16 * 1024  # each so many bytes in a second
@@ -76,8 +80,8 @@ def push(port, number, count):
     session = http.client.HTTPConnection('127.0.0.1', port, timeout=60)
     source, config, repository = random.Random(time.time_ns()), b'{}', f'bench/pushed{number}'
     loads.post_blob(session, repository, config)
-    for turn in itertools.count():
-        began = time.monotonic()
+    began = time.monotonic()
+    for turn in itertools.count(1):
         layer = source.randbytes(PUSHED)
         loads.post_blob(session, repository, layer)
         session.request('PUT', f'/v2/{repository}/manifests/v{turn % TAGS}', loads.manifest(config, [layer]),
@@ -88,7 +92,7 @@ def push(port, number, count):
             raise SystemExit(f'a manifest was not taken: {answer.status}')
         with count.get_lock():
             count.value += 1
-        time.sleep(max(0.0, began + PUSHERS / PUSHES - time.monotonic()))
+        time.sleep(max(0.0, began + turn * PUSHERS / PUSHES - time.monotonic()))
 
 
 def scrub(config_file):
@@ -100,66 +104,100 @@ def scrub(config_file):
                        stderr=subprocess.DEVNULL, check=True)
 
 
-def beside_upkeep(peer, digest, measure):
-    """What `measure` gives while all of it goes on, and the pushes a second meanwhile."""
+@contextlib.contextmanager
+def upkeep(peer, digest):
+    """All of it goes on meanwhile; gives the count of pushes."""
     pushed = multiprocessing.Value('i', 0)
     tasks = [multiprocessing.Process(target=push, args=(peer.port, number, pushed)) for number in range(PUSHERS)]
     tasks += [multiprocessing.Process(target=read_slowly, args=(peer.port, digest)),
               multiprocessing.Process(target=scrub, args=(peer.server.config_file,))]
     for task in tasks:
         task.start()
+        os.setpriority(os.PRIO_PROCESS, task.pid, 10)  # they stand for other machines: the client that measures must not wait for them
     try:
-        time.sleep(2)
-        before, begun = pushed.value, time.monotonic()
-        found = measure()
-        found['pushes'] = (pushed.value - before) / (time.monotonic() - begun)
+        time.sleep(WARM_SECONDS)
+        yield pushed
         if not all(task.is_alive() for task in tasks):
             raise SystemExit('what should go on beside the load has ended')
-        return found
     finally:
         for task in tasks:
             task.terminate()
             task.join()
 
 
-def table(folder):
-    peer = servers.start_hansa(folder, **CONFIG)
-    try:
-        blobs = [random.Random(number).randbytes(LAYER) for number in range(LAYERS)]
-        for blob in (b'{}', *blobs):
-            peer.push('bench/large', blob)
-        peer.push_manifest('bench/large', 'v1', loads.manifest(b'{}', blobs))
-        for blob in (b'{}', blobs[0][:PUSHED]):
-            peer.push('bench/app', blob)
-        peer.push_manifest('bench/app', 'v1', loads.manifest(b'{}', [blobs[0][:PUSHED]]))
-        url = f'{peer.url}/v2/bench/app/manifests/v1'
-        most = pull(url, 0, SECONDS // 2)['rate']
-        found = {}
-        for load in LOADS:
-            rows = found[load] = {'alone': [], 'beside': []}
+def come_to_rest(peer):
+    """Until what the last round pushed is collected."""
+    for _ in range(REST_SECONDS):
+        before = peer.cpu()
+        time.sleep(1)
+        if peer.cpu() - before < AT_REST:
+            return
+
+
+def fill(peer, folder):
+    """The digest of a large blob."""
+    blobs = [random.Random(number).randbytes(LAYER) for number in range(LAYERS)]
+    for blob in (b'{}', *blobs):
+        peer.push('bench/large', blob)
+    peer.push_manifest('bench/large', 'v1', loads.manifest(b'{}', blobs))
+    for blob in (b'{}', blobs[0][:PUSHED]):
+        peer.push('bench/app', blob)
+    body = loads.manifest(b'{}', [blobs[0][:PUSHED]])
+    peer.push_manifest('bench/app', 'v1', body)
+    (folder / 'www/manifest').write_bytes(body)
+    return ht.sha256(blobs[0])
+
+
+def measure(folder, server_cores, client_cores, parts):
+    """For each of these parts of the most that Hansa answers there: (part, rate, rounds by who answers and when)."""
+    folder.mkdir()
+    with contextlib.ExitStack() as stack:
+        stack.callback(os.sched_setaffinity, 0, os.sched_getaffinity(0))
+        os.sched_setaffinity(0, server_cores)
+        hansa = servers.start_hansa(folder, **CONFIG)
+        stack.callback(hansa.stop)
+        nginx = servers.start_nginx(folder)
+        stack.callback(nginx.stop)
+        os.sched_setaffinity(0, client_cores)
+        large = fill(hansa, folder)
+        urls = {'hansa': f'{hansa.url}/v2/bench/app/manifests/v1', 'nginx': f'{nginx.url}/manifest'}
+        most = pull(urls['hansa'], 0, SECONDS // 2)['rate']
+        found = []
+        for part in parts:
+            rate, rounds = int(most * part), collections.defaultdict(list)
             for _ in range(ROUNDS):
-                rows['alone'].append(pull(url, int(most * load), SECONDS))
-                rows['beside'].append(beside_upkeep(peer, ht.sha256(blobs[0]), lambda at=int(most * load): pull(url, at, SECONDS)))
-    finally:
-        peer.stop()
-    return shown(most, found)
+                come_to_rest(hansa)
+                for name, url in urls.items():
+                    rounds[name, 'alone'].append(pull(url, rate, SECONDS))
+                with upkeep(hansa, large) as pushed:
+                    for name, url in urls.items():
+                        before = pushed.value
+                        rounds[name, 'beside'].append({**pull(url, rate, SECONDS), 'pushes': (pushed.value - before) / SECONDS})
+            found.append((part, rate, rounds))
+        return found
 
 
-def shown(most, found):
+def table(folder):
+    cores = sorted(os.sched_getaffinity(0))
+    half = len(cores) // 2
+    rows = [('apart', *row) for row in measure(folder / 'apart', cores[:half], cores[half:], LOADS)] if half else []
+    rows += [('shared', *row) for row in measure(folder / 'shared', cores, cores, LOADS[:1])]
     text = f'''{HEADING}
 
-`./dev bench busy`: GETs of a manifest by tag, of the {most:,.0f} requests/s that client and server do together on {os.cpu_count()} cores; open
-load, medians of {ROUNDS} rounds of {SECONDS} s. Beside it: {PUSHES} pushes/s of images whose tags move, their collection at the smallest grace,
-{READERS} readers of {READ_BYTES // 1024} KiB/s, and scrubs at {SCRUB_RATE} MiB/s one after the other; on the same cores, as is the client.
+`./dev bench busy`: GETs of a manifest by tag, at parts of the most that client and server do together; open load, medians of {ROUNDS} rounds
+of {SECONDS} s. Beside it: {PUSHES} pushes/s of images whose tags move, their collection at the smallest grace, {READERS} readers of {READ_BYTES // 1024} KiB/s, and
+scrubs at {SCRUB_RATE} MiB/s one after the other. Of the {len(cores)} cores the server has one half and all clients the other (apart), or all have all (shared).
+The last column is the control: nginx answers the same GETs on the server's cores, while Hansa does all the rest.
 
-| load | median alone, ms | beside | p99 alone, ms | beside | ratio of p99 (bar {BAR:.0f}x at 50 %) | pushes/s |
-|---|---|---|---|---|---|---|
+| cores | load | requests/s | median alone, ms | beside | p99 alone, ms | beside | ratio of p99 (bar {BAR:.0f}x at 50 %) | pushes/s | nginx's ratio |
+|---|---|---|---|---|---|---|---|---|---|
 '''
-    for load, rows in found.items():
-        def of(name, key, rows=rows):
-            return statistics.median(row[key] for row in rows[name])
-        text += (f'| {load:.0%} | {of("alone", "p50"):.2f} | {of("beside", "p50"):.2f} | {of("alone", "p99"):.2f} | {of("beside", "p99"):.2f} '
-                 f'| {of("beside", "p99") / of("alone", "p99"):.2f}x | {of("beside", "pushes"):.0f} |\n')
+    for placed, part, rate, rounds in rows:
+        def of(when, key, name='hansa', rounds=rounds):
+            return statistics.median(row[key] for row in rounds[name, when])
+        text += (f'| {placed} | {part:.0%} | {rate:,} | {of("alone", "p50"):.2f} | {of("beside", "p50"):.2f} | {of("alone", "p99"):.2f} '
+                 f'| {of("beside", "p99"):.2f} | {of("beside", "p99") / of("alone", "p99"):.2f}x | {of("beside", "pushes"):.0f} '
+                 f'| {of("beside", "p99", "nginx") / of("alone", "p99", "nginx"):.2f}x |\n')
     return text
 
 

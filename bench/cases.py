@@ -8,6 +8,7 @@ import json
 import random
 from typing import Callable
 
+import floors
 import loads
 import peers as servers
 from loads import MIB
@@ -32,6 +33,7 @@ class Case:
     others: dict = dataclasses.field(default_factory=dict)  # column: peer
     bars: dict = dataclasses.field(default_factory=dict)    # column: the most that the ratio may be
     wall_bars: dict = dataclasses.field(default_factory=dict)
+    floor: tuple = ()  # what no server can do without, and the function of floors.py that measures it
 
 
 def start(folder):
@@ -137,9 +139,11 @@ def cases(seconds, quick=False):
             if chunk and count <= chunk:
                 continue
             out.append(Case(f'push blob {size}{kind}', others=pushers, bars={} if chunk else bars, **bulk,
+                            floor=('SHA-256', floors.hashing) if bars and not chunk else (),
                             load=lambda peer, n, c=count, k=chunk, i=index: loads.upload(peer, c, f'{i}-{n}-{bool(k):d}', k)))
     out.append(Case('push an image of 10 small layers', 'ms', 'ms', lambda peer, n: loads.push_images(peer, n), others=pushers,
-                    bars={'docker-registry': 1 / 8, 'zot': 1 / 3}, wall_bars={'zot': 2}))
+                    bars={'docker-registry': 1 / 8, 'zot': 1 / 3}, wall_bars={'zot': 2},
+                    floor=('files and syncs', floors.syncing)))
     out.append(Case('cross-mount of a blob', load=lambda peer, n: loads.mounts(peer, n, peer.mountable), others=pushers,
                     unit='µs', wall_unit='mounts/s'))
     out.append(Case('9 manifests by tag to 1 push of one', load=lambda peer, _: mixed(peer, seconds), others=pushers, **micro))

@@ -15,6 +15,7 @@ MIB = 1024 * 1024
 CONNECTIONS = 32
 PUSH_BYTES = 100 * MIB
 SLICE = 1 * MIB
+IMAGES, LAYERS, SMALL_LAYER = 20, 10, 4096
 
 
 def wrk(peer, path, seconds, script=None, connections=CONNECTIONS):
@@ -132,7 +133,7 @@ def post_blob(session, repository, data):
         raise SystemExit(f'POST {path}: {answer.status}')
 
 
-def push_images(peer, seed, count=20, layers=10, size=4096):
+def push_images(peer, seed, count=IMAGES, layers=LAYERS, size=SMALL_LAYER):
     """Images of small layers, one after the other over one connection. CPU and wall milliseconds for an image."""
     images = [fresh(size, layers, f'{peer.name} image {seed} {number}') for number in range(count)]
     session = peer.session()

@@ -184,7 +184,7 @@ def start_nginx(folder, name='nginx', tls=None):
     www.mkdir(exist_ok=True)
     place.mkdir()
     secure = f'ssl_certificate {tls.cert}; ssl_certificate_key {tls.key};' if tls else ''
-    (place / 'nginx.conf').write_text(f'''worker_processes {os.cpu_count()}; pid {place}/pid; daemon off; error_log /dev/null;
+    (place / 'nginx.conf').write_text(f'''worker_processes {len(os.sched_getaffinity(0))}; pid {place}/pid; daemon off; error_log /dev/null;
 user root; worker_rlimit_nofile 65536;
 events {{ worker_connections 16384; }}
 http {{ access_log off; sendfile on; tcp_nopush on; keepalive_requests 10000000; keepalive_timeout 600s;
