@@ -28,13 +28,13 @@ import report  # noqa: E402
 
 OHA = ht.CLIENTS / 'oha'
 SECONDS, ROUNDS = 8, 3
-WARM_SECONDS = 6  # until the first that was pushed is collected
+WARM_SECONDS = 8  # until the first that was pushed is collected
 REST_SECONDS, AT_REST = 30, 0.03  # at most so long until a server takes no more than so much of a core
 WORKERS = 32  # connections that measure what the server takes
 CONNECTIONS = 100  # of the open load
 READERS, READ_BYTES = 200, 16 * 1024  # each so many bytes in a second
-PUSHERS, PUSHES, PUSHED = 4, 100, 4096  # processes; pushes a second of all; bytes of a pushed layer
-TAGS = 50  # that the pushes move: what they showed before is collected
+PUSHERS, PUSHES, PUSHED = 20, 100, 4096  # processes, so many that slow answers do not lower the rate; pushes a second of all; bytes of a layer
+TAGS = 10  # that each pusher moves: what they showed before is collected
 SCRUB_RATE = 50  # MiB a second, as the periodic one does
 LAYERS, LAYER = 20, 10 * loads.MIB  # what is scrubbed and read slowly
 LOADS = (0.5, 0.25)
@@ -80,6 +80,7 @@ def push(port, number, count):
     session = http.client.HTTPConnection('127.0.0.1', port, timeout=60)
     source, config, repository = random.Random(time.time_ns()), b'{}', f'bench/pushed{number}'
     loads.post_blob(session, repository, config)
+    time.sleep(number / PUSHES)  # not all at once
     began = time.monotonic()
     for turn in itertools.count(1):
         layer = source.randbytes(PUSHED)
