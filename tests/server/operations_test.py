@@ -52,11 +52,11 @@ class Operations(ht.TestCase):
         server = self.server()
         lower = min(10, 19 - os.nice(0))
         self.assertIn(lower, self.threads(server)['metadata'])  # the writer
-        for number in range(3):  # it may answer a moment before its start is over
-            server.push_image('team/app', f'v{number}')
-        threads = self.threads(server)
-        self.assertEqual(max(threads['sync']), lower)
-        self.assertEqual(threads['loop-0'], [0])
+        end = time.monotonic() + 20
+        while max(self.threads(server)['sync']) != lower:  # it answers a moment before its start is over
+            self.assertLess(time.monotonic(), end, self.threads(server))
+            server.push_image('team/app', 'v1')
+        self.assertEqual(self.threads(server)['loop-0'], [0])
 
     def test_metrics_count_requests(self):
         server = self.server(config={'extensions': {'metrics': {'enable': True, 'prometheus': {'path': '/metrics'}}}})
