@@ -1,9 +1,9 @@
 // Speculation: a commit planned without a snapshot (optimistic concurrency control, Kung and Robinson 1981).
 //
-// After every commit SQLite's readers begin with an empty cache, so the snapshot of a link cost more than its commit.
+// After every commit SQLite's readers begin with an empty cache, so a snapshot for each link reads many pages anew.
 // But all that a link is planned from seldom changes, and the link itself is new as a rule. So the planner is shown
 // records as they were when last read, and no link at all; and the commit compares every record that it was shown. It
-// takes effect only if the guess was right, and is then the very commit that a snapshot would have given.
+// takes effect only if the guess was right, and then writes what a plan from a snapshot would have written.
 //
 // Thread-safe.
 #pragma once
