@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "io/wait.h"
 
 namespace hansa::catalog {
@@ -157,7 +158,7 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight) {
     } else {
       HANSA_CO_CHECK(look());
     }
-    if (!plan && !fenced) {
+    if (!plan && !fenced && !mutant(Mutant::rejection_without_barrier)) {
       HANSA_CO_CHECK(co_await barrier());
       fenced = true;
       continue;
@@ -184,6 +185,8 @@ io::Task<Result<meta::CommitOutcome>> Catalog::commit(Plan plan, Revision planne
   }
   if (!outcome) co_return outcome.error();
   if (outcome->status != meta::CommitStatus::unknown) co_return outcome;
+  if (mutant(Mutant::unknown_commit_replanned)) co_return meta::CommitOutcome{meta::CommitStatus::conflict, 0};
+  if (mutant(Mutant::unknown_commit_acked)) co_return meta::CommitOutcome{meta::CommitStatus::committed, planned_at};
   log_.warn("commit outcome unknown, settling", {{"operation", plan.commit->operation}});
   co_return co_await settle(*std::move(plan.commit), planned_at, plan.repeatable);
 }

@@ -13,6 +13,7 @@
 #include <functional>
 #include <string_view>
 
+#include "base/mutant.h"
 #include "meta/store.h"
 
 namespace hansa::catalog {
@@ -25,6 +26,7 @@ class Changes {
   }
   // Whether a snapshot of `revision` still says what the newest one would; true also means that nothing is on its way.
   bool unchanged_since(std::string_view repository, meta::Revision revision) const {
+    if (mutant(Mutant::lookup_outlives_change)) revision += 20;
     return places_[index(repository)].load(std::memory_order_seq_cst) <= revision;
   }
 

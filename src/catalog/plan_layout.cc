@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "catalog/member_plan.h"
 #include "catalog/plan_parts.h"
 
@@ -160,7 +161,7 @@ Result<Plan> plan_leave(const Planning& planning, std::string_view id, const Tas
     if (!other || other->record.state != "active") return waits(id, "member " + member + " is not active");
     if (!mark || mark->record.disk != other->record.disk) return waits(id, "member " + member + " is still filling");
     const auto at = mark->record.at.find(layout.record.number);
-    if (at == mark->record.at.end() || at->second < layout.mod) {
+    if ((at == mark->record.at.end() || at->second < layout.mod) && !mutant(Mutant::drained_too_early)) {
       return waits(id, "member " + member + " does not hold everything yet");
     }
     draft.same(keys::node(member), other->mod).same(keys::holds(member), mark->mod);

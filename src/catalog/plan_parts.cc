@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "catalog/member_records.h"
 
 namespace hansa::catalog {
@@ -28,12 +29,13 @@ Result<std::vector<std::string>> count_receipts(const Planning& planning, const 
   HANSA_TRY(const auto layout, planning.view.layout());
   if (!layout)
     return make_error(ErrorCode::unavailable, "the catalogue has no layout yet: the first start is not done");
-  draft.same(std::string(keys::tick), tick.mod);
+  if (!mutant(Mutant::expired_receipt_accepted)) draft.same(std::string(keys::tick), tick.mod);
   draft.same(std::string(keys::layout), layout->mod);
   std::vector<std::string> on;
   std::vector<std::string> counted;
   for (const Receipt& receipt : receipts) {
-    if (receipt.tick + 1 < tick.record.number) continue;  // the byte sweep may have passed since
+    // The byte sweep may have passed since.
+    if (receipt.tick + 1 < tick.record.number && !mutant(Mutant::expired_receipt_accepted)) continue;
     if (receipt.tick > tick.record.number) continue;  // of a past that was lost with a restored store, or unseen yet
     if (std::ranges::find(counted, receipt.node) != counted.end()) continue;
     HANSA_TRY(const auto node, planning.view.node(receipt.node));
@@ -44,6 +46,7 @@ Result<std::vector<std::string>> count_receipts(const Planning& planning, const 
     on.push_back(receipt.node + "#" + receipt.disk);
   }
   if (counted.size() >= layout->record.write_copies) return on;
+  if (mutant(Mutant::one_receipt_too_few) && !on.empty() && on.size() + 1 >= layout->record.write_copies) return on;
   return make_error(ErrorCode::conflict, Subject::blob,
                     std::to_string(counted.size()) + " of " + std::to_string(layout->record.write_copies) +
                         " needed copies are confirmed in this tick; confirm them again and repeat");
@@ -73,8 +76,9 @@ Result<void> found_repository(const Planning& planning, const oci::RepositoryNam
 }
 
 Result<void> push_gate(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
+  if (mutant(Mutant::nemesis_control)) return found_repository(planning, name, draft);
   HANSA_CHECK(compare_or_found(planning, name, draft));
-  draft.put(keys::in(name), encode_mark(planning.operation));
+  if (!mutant(Mutant::push_guard_not_written)) draft.put(keys::in(name), encode_mark(planning.operation));
   return {};
 }
 
@@ -82,7 +86,10 @@ Result<void> removal_gate(const Planning& planning, const oci::RepositoryName& n
   HANSA_TRY(auto repository, planning.view.repository(name));
   if (!repository) repository.emplace();
   HANSA_TRY(const Revision in, planning.view.mod_of(keys::in(name)));
-  draft.same(keys::repo(name), repository->mod).same(keys::in(name), in);
+  if (!mutant(Mutant::nemesis_control)) {
+    draft.same(keys::repo(name), repository->mod);
+    if (!mutant(Mutant::push_guard_not_compared)) draft.same(keys::in(name), in);
+  }
   repository->record.operation = planning.operation;
   draft.put(keys::repo(name), encode(repository->record));
   return {};

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "catalog/plan_parts.h"
 
 namespace hansa::catalog {
@@ -13,6 +14,10 @@ Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
   const std::string key = keys::link(upload.repository, upload.digest);
   // Put also where the view shows the link already: only the commit knows that it was not deleted meanwhile (H9).
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
+  if (mutant(Mutant::link_commit_skipped)) {
+    HANSA_TRY(const auto existing, planning.view.link(upload.repository, upload.digest));
+    if (existing && !existing->record.gone) return Plan{};
+  }
   draft.same(key, mod).put(key, encode(record));
   HANSA_CHECK(found_repository(planning, upload.repository, draft));
   return std::move(draft).plan();
@@ -73,6 +78,7 @@ Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName
   }
   HANSA_TRY(auto link, planning.view.link(name, digest));
   if (!link) return no_blob(name, digest);
+  if (mutant(Mutant::head_without_renewal)) return Plan{};
   HANSA_TRY(const std::uint64_t age, planning.view.age(link->mod));
   if (age < renew_age) return Plan{};
   Draft draft(planning.operation);
@@ -146,7 +152,9 @@ Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const o
   record.media_type = put.manifest->media_type;
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
-  draft.same(key, mod).put(key, encode(record));
+  const bool unchecked = (mutant(Mutant::tag_not_compared) && mod != 0) || mutant(Mutant::nemesis_control);
+  if (!unchecked) draft.same(key, mod);
+  draft.put(key, encode(record));
   return {};
 }
 

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "catalog/plan_parts.h"
 
 namespace hansa::catalog {
@@ -106,7 +107,7 @@ Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryNam
   }
   HANSA_TRY(const auto link, planning.view.link(name, digest));
   Draft draft(planning.operation);
-  HANSA_CHECK(removal_gate(planning, name, draft));
+  if (!mutant(Mutant::blob_delete_unguarded)) HANSA_CHECK(removal_gate(planning, name, draft));
   LinkRecord record;
   if (link) record = link->record;
   record.operation = planning.operation;

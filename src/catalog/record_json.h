@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/mutant.h"
 #include "catalog/records.h"
 
 namespace hansa::catalog::json {
@@ -61,7 +62,7 @@ class Fields {
   void finish(RecordBase& base) {
     take("op", base.operation);
     json_.erase("f");
-    if (!json_.empty()) base.extra = text_of(json_);
+    if (!json_.empty() && !mutant(Mutant::unknown_fields_dropped)) base.extra = text_of(json_);
   }
 
  private:

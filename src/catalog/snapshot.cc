@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "catalog/interning.h"
 
 namespace hansa::catalog {
@@ -174,12 +175,14 @@ Result<std::optional<ManifestState>> Snapshot::manifest(const oci::RepositoryNam
 }
 
 Result<std::optional<TagState>> Snapshot::tag(const oci::RepositoryName& name, const oci::Tag& tag) {
-  HANSA_TRY(auto find, read_->connection().prepare(
-                           "SELECT d.name, t.mod, m.name, h.size, h.is_index, h.manifest_create, h.manifest_mod "
-                           "FROM catalog_repo r CROSS JOIN catalog_tag t ON t.repo=r.id "
-                           "CROSS JOIN catalog_holder h ON h.digest=t.digest AND h.repo=t.repo "
-                           "CROSS JOIN catalog_digest d ON d.id=t.digest CROSS JOIN catalog_media m ON m.id=h.media "
-                           "WHERE r.name=?1 AND t.name=?2 AND h.manifest_create>0 AND t.mod>=h.manifest_create"));
+  std::string_view sql =
+      "SELECT d.name, t.mod, m.name, h.size, h.is_index, h.manifest_create, h.manifest_mod "
+      "FROM catalog_repo r CROSS JOIN catalog_tag t ON t.repo=r.id "
+      "CROSS JOIN catalog_holder h ON h.digest=t.digest AND h.repo=t.repo "
+      "CROSS JOIN catalog_digest d ON d.id=t.digest CROSS JOIN catalog_media m ON m.id=h.media "
+      "WHERE r.name=?1 AND t.name=?2 AND h.manifest_create>0 AND t.mod>=h.manifest_create";
+  if (mutant(Mutant::tag_without_manifest)) sql = sql.substr(0, sql.find(" AND h.manifest_create>0"));
+  HANSA_TRY(auto find, read_->connection().prepare(sql));
   find.bind(1, std::string_view(name.text())).bind(2, std::string_view(tag.text()));
   HANSA_TRY(const bool found, find.step());
   if (!found) return std::optional<TagState>();
@@ -201,11 +204,12 @@ Result<std::optional<BlobState>> Snapshot::blob(const oci::RepositoryName& name,
     if (state.linked) state.size = unsigned_of(link.column_int(0));
   }
   {
-    HANSA_TRY(auto held,
-              read_->connection().prepare(
-                  "SELECT r.size, m.name FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder CROSS JOIN "
-                  "catalog_media m ON m.id=r.media WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND "
-                  "h.manifest_create>0 ORDER BY r.holder DESC LIMIT 1"));
+    std::string_view sql =
+        "SELECT r.size, m.name FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder CROSS JOIN "
+        "catalog_media m ON m.id=r.media WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND "
+        "h.manifest_create>0 ORDER BY r.holder DESC LIMIT 1";
+    if (mutant(Mutant::tombstone_keeps_blobs)) sql = sql.substr(0, sql.find(" AND h.manifest_create>0"));
+    HANSA_TRY(auto held, read_->connection().prepare(sql));
     held.bind(1, digest).bind(2, repo);
     HANSA_TRY(state.held, held.step());
     if (state.held) {

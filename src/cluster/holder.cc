@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "io/wait.h"
 
 namespace hansa::cluster {
@@ -70,6 +71,7 @@ void Holder::run(io::TaskScope& scope) {
 }
 
 void Holder::note_lost(const oci::Digest& digest) {
+  if (mutant(Mutant::corruption_keeps_watermark)) return;
   const std::lock_guard lock(mutex_);
   lost_.push_back(digest);
 }

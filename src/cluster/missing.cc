@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/mutant.h"
+
 namespace hansa::cluster {
 namespace {
 
@@ -99,7 +101,7 @@ std::optional<oci::Digest> Missing::next(io::MonotonicTime now) {
 }
 
 catalog::Revision Missing::covered(catalog::Revision taken) const {
-  if (since_.empty()) return taken;
+  if (since_.empty() || mutant(Mutant::watermark_before_backfill)) return taken;
   const catalog::Revision oldest = *since_.begin();
   return std::min(taken, oldest == 0 ? 0 : oldest - 1);
 }

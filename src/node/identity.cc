@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/bytes.h"
+#include "base/mutant.h"
 
 namespace hansa::node {
 namespace {
@@ -113,6 +114,7 @@ Error lost_database(const std::string& root) {
 }
 
 bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record, const catalog::HoldsRecord* mark) {
+  if (mutant(Mutant::restored_disk_trusted)) return mark == nullptr || record.disk == identity.disk;
   const bool later = mark != nullptr && mark->disk == identity.disk && mark->number > identity.marks;
   return !later && record.disk == identity.disk && (record.boot == identity.boot || record.boot == identity.next);
 }

@@ -1,6 +1,7 @@
 // Use cases around blobs that are there.
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "registry/service_impl.h"
 #include "registry/ticket.h"
 
@@ -109,6 +110,7 @@ io::Task<Result<BlobContent>> Service::get_blob(auth::Access who, oci::Repositor
   auto opened = co_await open_checked(digest, state->size, pull.offset, pull.length);
   if (!opened && opened.error().code == ErrorCode::not_found) {
     log_.error("a blob's file is missing", {{"repository", repository.text()}, {"digest", digest.text()}});
+    if (mutant(Mutant::unavailable_blob_is_404)) co_return no_blob(repository, digest);
     co_return make_error(ErrorCode::unavailable, Subject::blob,
                          "the bytes of " + digest.text() + " cannot be had now; push the blob again to heal it");
   }

@@ -1,6 +1,7 @@
 // Use cases that list.
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "registry/service_impl.h"
 
 namespace hansa::registry {
@@ -99,7 +100,10 @@ io::Task<Result<ReferrerList>> Service::list_referrers(auth::Access who, oci::Re
   const std::size_t limit = std::min(page.limit.value_or(max_page), max_page);
   ReferrerList list;
   catalog::ReferrerPage found;
-  {
+  if (mutant(Mutant::referrers_without_barrier)) {
+    HANSA_CO_TRY(auto view, catalog_.snapshot());
+    HANSA_CO_TRY(found, view.list_referrers(repository, subject, types, after, limit, max_annotation_bytes));
+  } else {
     HANSA_CO_TRY(auto seen, co_await fresh_or_stale());
     list.stale = seen.outage.has_value();
     HANSA_CO_TRY(found, seen.view.list_referrers(repository, subject, types, after, limit, max_annotation_bytes));

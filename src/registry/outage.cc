@@ -1,6 +1,7 @@
 // Reads while the metadata store cannot be reached (P6, H10): another member's word first, then the own view, marked.
 #include <nlohmann/json.hpp>
 
+#include "base/mutant.h"
 #include "cluster/json_fields.h"
 #include "io/scope.h"
 #include "io/wait.h"
@@ -50,7 +51,7 @@ bool Service::is_outage(const Error& error) const {
 }
 
 Result<Service::Seen> Service::stale_view(Error outage) {
-  if (!catalog_.passed_within(max_staleness_)) return outage;
+  if (!catalog_.passed_within(max_staleness_) && !mutant(Mutant::unbounded_staleness)) return outage;
   HANSA_TRY(auto view, catalog_.snapshot());
   ++stale_answers_;
   return Seen{.view = std::move(view), .outage = std::move(outage)};

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/mutant.h"
 #include "io/scope.h"
 #include "pki/mac.h"
 
@@ -362,6 +363,7 @@ io::Task<Result<std::size_t>> UploadSessions::expire() {
     const std::lock_guard guard(mutex_);
     drop_old_finished(now);
     for (const auto& [id, session] : sessions_) {
+      if (mutant(Mutant::abandoned_upload_kept)) continue;
       if (session->busy || session->used + options_.idle_ticks > now) continue;
       session->busy = true;
       expired.push_back(session);

@@ -13,6 +13,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/mutant.h"
 #include "catalog/changes.h"
 #include "oci/name.h"
 
@@ -39,6 +40,9 @@ class SharedLooks {
     const std::lock_guard guard(here.mutex);
     if (here.state == nullptr || here.key != key || here.repository != repository) return nullptr;
     const bool of_round = fence.round != 0 && here.round == fence.round;
+    if (mutant(Mutant::lookup_outlives_barrier) && fence.round != 0 && here.round + 40 >= fence.round) {
+      return here.state;
+    }
     const bool holds = changes_ != nullptr && changes_->unchanged_since(repository.text(), here.revision);
     return of_round || holds ? here.state : nullptr;
   }

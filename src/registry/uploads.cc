@@ -1,4 +1,5 @@
 // Use cases around uploads.
+#include "base/mutant.h"
 #include "registry/service_impl.h"
 
 namespace hansa::registry {
@@ -293,7 +294,7 @@ io::Task<Result<UploadStatus>> Service::local_append(UploadCall call, io::ByteSo
 io::Task<Result<void>> Service::local_finish(UploadCall call, io::ByteSource& body) {
   const oci::Digest digest = *call.digest;
   auto acquired = co_await sessions_.acquire(call.repository, call.user, call.session);
-  if (!acquired && acquired.error().code == ErrorCode::not_found &&
+  if (!acquired && acquired.error().code == ErrorCode::not_found && !mutant(Mutant::finished_upload_forgotten) &&
       sessions_.gave_out(call.repository, call.user, call.session)) {
     // It may have ended before a restart.
     HANSA_CO_TRY(const bool done, co_await is_done(call.repository, digest));
@@ -413,6 +414,7 @@ io::Task<Result<void>> Service::complete(UploadSessions::Session& session, oci::
   }
   HANSA_CO_CHECK(
       co_await link(std::move(repository), digest, session.stored_size, std::move(receipt), std::move(relayed)));
+  if (mutant(Mutant::finished_upload_forgotten)) co_return co_await sessions_.discard(session);
   sessions_.finished(session);
   co_return Result<void>{};
 }

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/mutant.h"
 #include "upkeep/counters.h"
 
 namespace hansa::upkeep {
@@ -41,6 +42,10 @@ Result<Pulls> read_pulls(catalog::Catalog& catalog, const oci::RepositoryName& n
   HANSA_TRY(auto view, catalog.snapshot());
   Pulls pulls;
   HANSA_TRY(pulls.now_ms, view.measured_now());
+  if (mutant(Mutant::retention_by_wall_clock)) {
+    const auto wall = catalog.wall_time().time_since_epoch();
+    pulls.now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(wall).count();
+  }
   HANSA_TRY(auto stored, view.stats(name));
   if (stored) pulls.record = std::move(stored->record);
   HANSA_TRY(const auto repository, view.repository(name));
@@ -58,7 +63,8 @@ class TagSurvey {
 
   Result<void> add(catalog::Snapshot& view, catalog::TagDetail entry) {
     const catalog::Revision pushed = entry.record.pushed_at(entry.mod);
-    HANSA_TRY(const std::int64_t age, view.measured_age(pushed));
+    HANSA_TRY(std::int64_t age, view.measured_age(pushed));
+    if (mutant(Mutant::retention_by_wall_clock)) age = pulls_.now_ms - entry.record.pushed_ms;
     const io::Duration ago = std::chrono::milliseconds(age);
     if (const auto subject = subject_in_tag(entry.tag.text()))
       return add_of_subject(view, std::move(entry), *subject, ago);

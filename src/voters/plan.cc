@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "meta/etcd/store.h"
 
 namespace hansa::voters {
@@ -56,6 +57,7 @@ bool may_remove(const VoterPicture& picture, const Voter& voter) {
 // Its node asks for a seat anew: what this member knew is gone.
 bool is_void(const VoterPicture& picture, const Voter& voter) {
   const Seat* seat = seat_of(picture, owner_of(picture, voter));
+  if (mutant(Mutant::wiped_voter_stays)) return seat == nullptr && voter.name.empty() && !voter.learner;
   if (seat == nullptr) return false;
   return seat->record.state == "asked" || seat->record.member != member_text(voter.id);
 }

@@ -1,6 +1,7 @@
 // How a name appears under blobs/ and how it goes when something is wrong.
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "blob/disk/store_impl.h"
 
 namespace hansa::blob::disk {
@@ -110,6 +111,7 @@ void Store::give_up_staged(DiskStaged& staged, const oci::Digest& digest) {
 
 Result<void> Store::sync_staged(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums) {
   HANSA_CHECK(write_sidecar(layout_.staged_sidecar(staged.id()), digest, staged.size(), sums));
+  if (mutant(Mutant::file_not_synced)) return {};
   auto synced = staged.file().sync();
   if (synced) return {};
   give_up_staged(staged, digest);
@@ -147,14 +149,16 @@ Result<Receipt> Store::install_locked(DiskStaged& staged, const oci::Digest& dig
   const std::lock_guard guard(lock_of(digest));
   const bool named_before = disk_.info(layout_.file(digest)).has_value();
   // Over whatever was there: it may be rotten. Until here the upload is as it was and may be tried again.
-  HANSA_CHECK(disk_.rename(staged.path(), layout_.file(digest)));
+  const bool keep = mutant(Mutant::corrupt_file_kept) && named_before;
+  HANSA_CHECK(keep ? disk_.remove(staged.path()) : disk_.rename(staged.path(), layout_.file(digest)));
   note_replaced_locked(digest);
   const std::uint64_t size = staged.size();
   auto file = staged.take_file();
   open_blobs_.drop(digest);
   // Without them the next open() hashes the file; those that lie there already are of the same bytes.
   if (has_sidecar(size)) name_sidecar(staged.id(), digest);
-  if (auto synced = disk_.sync_directory(layout_.folder(digest)); !synced) {
+  auto synced = mutant(Mutant::no_directory_sync) ? Result<void>{} : disk_.sync_directory(layout_.folder(digest));
+  if (!synced) {
     give_up_name_locked(digest, named_before);
     return std::move(synced).error().with_context("the blob's name could not be made durable");
   }
@@ -195,6 +199,9 @@ Receipt Store::receipt_locked(const oci::Digest& digest) {
     pruned_at_ = tick;
   }
   receipts_[digest] = tick;
+  if (mutant(Mutant::sweep_by_wall_clock)) {
+    receipts_[digest] = static_cast<TickNumber>(clock_.wall().time_since_epoch().count());
+  }
   return Receipt{.node = options_.node, .disk = options_.disk, .tick = tick};
 }
 

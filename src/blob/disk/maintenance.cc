@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/mutant.h"
 #include "blob/disk/store_impl.h"
 #include "io/wait.h"
 
@@ -196,7 +197,12 @@ Result<std::size_t> Store::sweep_now(const std::vector<oci::Digest>& digests,
 Result<bool> Store::move_to_trash(const oci::Digest& digest, const std::function<bool(const oci::Digest&)>& unnamed) {
   const std::lock_guard guard(lock_of(digest));
   const TickNumber tick = options_.current_tick();
-  {
+  if (mutant(Mutant::sweep_by_wall_clock)) {  // receipts_ holds wall-clock times
+    const std::lock_guard inner(mutex_);
+    const auto written = receipts_.find(digest);
+    const io::WallTime limit = clock_.wall() - std::chrono::seconds(1);
+    if (written != receipts_.end() && io::WallTime(io::Duration(written->second)) > limit) return false;
+  } else {
     const std::lock_guard inner(mutex_);
     // After a restore of the metadata: ticks that were lost come again.
     started_at_ = std::min(started_at_, tick);

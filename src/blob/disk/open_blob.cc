@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "blob/crc32c.h"
 
 namespace hansa::blob::disk {
@@ -63,6 +64,7 @@ bool OpenBlob::is_verified(std::uint64_t offset, std::uint64_t length, io::BootT
 
 Result<void> OpenBlob::verify(std::uint64_t offset, std::uint64_t length, io::BootTime now, io::Duration every) {
   const std::uint32_t second = second_of(now);
+  if (mutant(Mutant::partial_chunk_unverified) && offset + length < size_ && length < chunk_size) return {};
   const Chunks range = chunks_of(offset, length);
   Memory buffer;
   for (std::size_t chunk = range.first; chunk < range.end; ++chunk) {
@@ -83,7 +85,7 @@ Result<std::size_t> OpenBlob::read(std::uint64_t offset, Bytes out, io::BootTime
   for (std::size_t chunk = range.first; chunk < range.end; ++chunk) {
     const std::size_t skip = offset + done - chunk * chunk_size;
     const Bytes part = out.subspan(done, std::min(out.size() - done, length_of(chunk) - skip));
-    if (fresh(chunk, second, every)) {
+    if (fresh(chunk, second, every) || (mutant(Mutant::partial_chunk_unverified) && part.size() != length_of(chunk))) {
       HANSA_TRY(const auto got, file_->read(offset + done, part));
       if (got != part.size()) return damage();
     } else if (part.size() == length_of(chunk)) {

@@ -1,11 +1,27 @@
 #include "blob/disk/staged.h"
 
+#include <map>
+#include <tuple>
+
+#include "base/mutant.h"
 #include "io/wait.h"
 
 namespace hansa::blob::disk {
 namespace {
 constexpr std::uint64_t writeback_step = 8 * MiB;  // so that the last fsync is short (trap T5)
+
+// Only for Mutant::hash_state_kept: hash states by path, which survive a simulated restart.
+auto& kept_states() {
+  static std::map<std::string, std::tuple<oci::Hasher, ChunkSummer, std::uint64_t>> states;
+  return states;
+}
 }  // namespace
+
+DiskStaged::~DiskStaged() {
+  if (mutant(Mutant::hash_state_kept) && size_ > 0) {
+    kept_states().insert_or_assign(path_, std::make_tuple(std::move(hasher_), std::move(summer_), size_));
+  }
+}
 
 io::Task<Result<void>> DiskStaged::append(ConstBytes data) {
   auto work = [this, data] { return append_now(data); };
@@ -69,6 +85,12 @@ Result<void> DiskStaged::append_now(ConstBytes data, Way way) {
 
 Result<bool> DiskStaged::rehash_piece() {
   HANSA_TRY(const auto length, file_->size());
+  if (mutant(Mutant::hash_state_kept)) {
+    if (auto kept = kept_states().extract(path_); kept && std::get<2>(kept.mapped()) == length) {
+      std::tie(hasher_, summer_, size_) = std::move(kept.mapped());
+      return true;
+    }
+  }
   HANSA_TRY(const bool done, read_piece(*file_, size_, length, [this](ConstBytes data) {
               hasher_.update(data);
               summer_.update(data);

@@ -17,6 +17,9 @@ class DiskStaged final : public StagedBlob {
   DiskStaged(std::string id, std::string path, std::unique_ptr<io::File> file, oci::Algorithm algorithm,
              const Headroom& headroom)
       : id_(std::move(id)), path_(std::move(path)), file_(std::move(file)), hasher_(algorithm), headroom_(headroom) {}
+  ~DiskStaged() override;
+  DiskStaged(const DiskStaged&) = delete;
+  DiskStaged& operator=(const DiskStaged&) = delete;
 
   std::uint64_t size() const override { return size_; }
   io::Task<Result<void>> append(ConstBytes data) override;

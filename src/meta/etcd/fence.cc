@@ -1,6 +1,7 @@
 // Barriers, shared and paced.
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "meta/etcd/store_impl.h"
 
 namespace hansa::meta::etcd {
@@ -131,7 +132,7 @@ io::Task<BarrierQueue::Ticket> EtcdStore::barrier_round(Round round) {
     give_up_view();
     state = gauge_.state();
   }
-  if (!state.loading && state.head.version >= head->version) {
+  if (!state.loading && (state.head.version >= head->version || mutant(Mutant::barrier_ignores_head))) {
     passed(round, began, state.revision);
     co_return newest;
   }

@@ -1,6 +1,7 @@
 // The feed: one watch over the prefix, applied to the view in order; and loading the view anew.
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "meta/etcd/load_pages.h"
 #include "meta/etcd/store_impl.h"
 
@@ -123,6 +124,7 @@ io::Task<Result<void>> EtcdStore::confirm_past(sqlite::ReplicaPosition position)
   if (!now || !went_back(view, position.revision, now->version, now->operation, now->revision)) {
     HANSA_CO_TRY(const HeadPosition then, co_await head_at(position.revision));
     if (then.version == view.version && then.operation == view.operation) co_return Result<void>{};
+    if (mutant(Mutant::lost_event_undetected) && then.version >= view.version) co_return Result<void>{};
     if (view.version != 0 && then.version > view.version) {
       HANSA_CO_TRY(const Revision newest, replica_mod(head_key));
       HANSA_CO_TRY(const HeadPosition last, co_await head_at(newest));

@@ -5,6 +5,8 @@
 #include <charconv>
 #include <map>
 
+#include "base/mutant.h"
+
 namespace hansa::meta::etcd {
 
 ServerVersion parse_version(std::string_view text) {
@@ -105,11 +107,15 @@ Sequence check_sequence(HeadPosition& head, const ChangeSet& changes) {
   const bool next = found->now.version == head.version + 1;
   const bool whole = changes.changes.size() - 1 >= head_changes(found->now.value);
   head = {.version = found->now.version, .operation = head_operation(found->now.value)};
+  if (mutant(Mutant::lost_event_undetected)) return Sequence::follows;
   return next && whole ? Sequence::follows : Sequence::gap;
 }
 
 bool went_back(const HeadPosition& view, Revision applied, std::uint64_t version, std::string_view operation,
                Revision revision) {
+  if (mutant(Mutant::rollback_undetected)) {
+    return version == 0 && view.version != 0 && revision < applied && operation != view.operation;
+  }
   if (version < view.version || revision < applied) return true;
   return version == view.version && version != 0 && operation != view.operation;
 }

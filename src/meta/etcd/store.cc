@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "meta/etcd/store_impl.h"
 
 namespace hansa::meta::etcd {
@@ -87,7 +88,7 @@ Revision EtcdStore::mod_in_view(const std::string& name) {
 
 io::Task<Result<CommitOutcome>> EtcdStore::commit(Commit commit) {
   HANSA_CO_CHECK(check_limits(commit));
-  if (health().out_of_space && grows(commit)) {
+  if (health().out_of_space && (grows(commit) || mutant(Mutant::full_store_rejects_deletes))) {
     co_return make_error(
         ErrorCode::out_of_space,
         "the metadata store is nearly full (etcd's quota); delete what is not needed, or raise the quota");

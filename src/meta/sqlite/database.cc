@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "base/assert.h"
+#include "base/mutant.h"
 #include "meta/sqlite/database_impl.h"
 
 namespace hansa::meta::sqlite {
@@ -116,7 +117,8 @@ std::string pragmas(const DatabaseOptions& options, RealConnection::Role role) {
   std::string text = "PRAGMA cache_size=-" + std::to_string(cache_kib) + ";PRAGMA temp_store=MEMORY;";
   if (role == RealConnection::Role::reader) return text + "PRAGMA query_only=1;";
   text += "PRAGMA page_size=" + std::to_string(page_size) + ";PRAGMA journal_mode=WAL;";
-  text += options.full_sync ? "PRAGMA synchronous=FULL;" : "PRAGMA synchronous=NORMAL;";
+  const bool full_sync = options.full_sync && !mutant(Mutant::wal_not_synced);
+  text += full_sync ? "PRAGMA synchronous=FULL;" : "PRAGMA synchronous=NORMAL;";
   text += "PRAGMA wal_autocheckpoint=" + std::to_string(options.checkpoint_pages) + ";";
   return text + "PRAGMA journal_size_limit=8388608;";
 }

@@ -1,0 +1,111 @@
+// The list of mutants (see base/mutant.h). No include guard: the includer defines the macro HANSA_MUTANT.
+// Arguments: the name, the command that must detect the mutant, the maximum number of seeds, and a description.
+// Scripts parse this file with a regular expression; a long description consists of adjacent string literals.
+
+// clang-format off
+HANSA_MUTANT(no_directory_sync, "sim", 1000,
+             "P1: The directory is not synced after a blob is renamed, so a crash can lose an acknowledged blob.")
+HANSA_MUTANT(expired_receipt_accepted, "sim --cluster", 1000,
+             "P1, P5 (H1): A receipt counts regardless of its age and the commit does not compare the tick, so a "
+             "blob can be referenced after the sweep has removed its second copy.")
+HANSA_MUTANT(push_guard_not_written, "sim", 1000,
+             "P2, P7 (H5): A manifest push does not write the push guard (in/), so a concurrent delete does not "
+             "conflict and removes content that the new manifest references.")
+HANSA_MUTANT(head_without_renewal, "sim", 1000,
+             "P7 (H6): HEAD reports that a blob exists but does not renew its link, so the blob is swept before its "
+             "grace period ends.")
+HANSA_MUTANT(unknown_commit_replanned, "sim --cluster", 1000,
+             "P3, P8 (H8): A commit with an unknown outcome is planned again instead of being resubmitted unchanged, "
+             "so it can be applied twice and overwrite later writes.")
+HANSA_MUTANT(sweep_by_wall_clock, "sim", 1000,
+             "P10, P7 (H1): The blob sweep uses the wall-clock time at which a file was written instead of the ticks "
+             "since its last receipt and since the process started.")
+HANSA_MUTANT(partial_chunk_unverified, "sim", 1000,
+             "P4: A range that covers part of a chunk is served without verifying the checksum of that chunk.")
+HANSA_MUTANT(hash_state_kept, "sim", 1000,
+             "P1, P4 (H12): The hash state of an upload survives a restart and is trusted if the file length "
+             "matches, although a power failure may have lost pages that were hashed.")
+HANSA_MUTANT(tag_without_manifest, "sim", 1000,
+             "P2, P8 (H13): A tag is visible even if its manifest has no record or the tag is older than that "
+             "record.")
+HANSA_MUTANT(tombstone_keeps_blobs, "sim", 1000,
+             "P8 (H14): The tombstone of a deleted manifest makes its blobs appear present: they can be read and "
+             "mounted, they cannot be deleted, and HEAD does not renew them.")
+HANSA_MUTANT(lookup_outlives_change, "sim", 1000,
+             "P3, P8: A single node reuses a cached lookup although the repository has changed since.")
+HANSA_MUTANT(barrier_ignores_head, "sim --cluster", 1000,
+             "P3 (H2): A barrier passes as soon as the store answers, even if the view has not caught up with that "
+             "answer.")
+HANSA_MUTANT(lost_event_undetected, "sim --cluster", 1000,
+             "P3 (H2): The commits that the watch delivers are not counted, so an event that etcd loses is missing "
+             "from a view forever.")
+HANSA_MUTANT(rollback_undetected, "sim --oracle", 1000,
+             "P1, P3 (H2): The views do not detect that the metadata store was rolled back to an earlier state.")
+HANSA_MUTANT(wiped_voter_stays, "voters_test --gtest_filter=VoterPlan.*", 1000,
+             "P1 (H3): A voter of a managed etcd that lost its data stays a member and votes without the entries it "
+             "had acknowledged.")
+HANSA_MUTANT(restored_disk_trusted, "sim_test --gtest_filter=SimClusterTest.*", 1000,
+             "P1, P5 (H4): A disk that was restored from an older copy of itself is treated as the disk that the "
+             "watermarks describe.")
+HANSA_MUTANT(corruption_keeps_watermark, "sim --cluster", 1000,
+             "P1 (H4): A member that finds a corrupt copy quarantines it but does not withdraw its watermark.")
+HANSA_MUTANT(watermark_before_backfill, "sim --cluster", 1000,
+             "P1 (H4): The watermark of a disk covers all referenced blobs, including those that are still being "
+             "fetched.")
+HANSA_MUTANT(blob_delete_unguarded, "sim", 1000,
+             "P2, P7 (H5): A blob DELETE does not use the conflict keys, so a concurrently pushed manifest is "
+             "accepted without its blob.")
+HANSA_MUTANT(rejection_without_barrier, "sim --cluster", 1000,
+             "P9 (H9): A write is rejected based on the local view, which may be behind what another member told the "
+             "client.")
+HANSA_MUTANT(link_commit_skipped, "sim --cluster", 1000,
+             "P7, P9 (H9): An upload of a blob that the view already shows ends without a commit, although its link "
+             "may be about to be deleted.")
+HANSA_MUTANT(unknown_commit_acked, "sim --cluster", 1000,
+             "P1 (H8): A commit with an unknown outcome is acknowledged as successful.")
+HANSA_MUTANT(finished_upload_forgotten, "sim", 1000,
+             "P9 (H12): A finished upload is not remembered, so a PUT that is retried after a lost response is "
+             "rejected.")
+HANSA_MUTANT(wal_not_synced, "sim", 1000,
+             "P1 (H16): SQLite does not sync its write-ahead log on commit, so a power failure loses acknowledged "
+             "writes.")
+HANSA_MUTANT(lookup_outlives_barrier, "sim --cluster", 1000,
+             "P3 (H16): In a cluster, a lookup that was cached after one barrier is reused by requests that passed a "
+             "later barrier.")
+HANSA_MUTANT(file_not_synced, "sim", 1000,
+             "P1: The content of a blob is not synced before the 201 response.")
+HANSA_MUTANT(corrupt_file_kept, "sim", 1000,
+             "P4 (H1): A push keeps the existing file of a blob instead of replacing it, although that file may be "
+             "corrupt.")
+HANSA_MUTANT(tag_not_compared, "sim --cluster", 1000,
+             "P3: A manifest push does not compare the existing tag that it overwrites, so an update between the "
+             "lookup and the commit is lost.")
+HANSA_MUTANT(unavailable_blob_is_404, "registry_test --gtest_filter=BlobsTest.*", 1000,
+             "P6 (H10): A blob whose content is temporarily unavailable is reported as not found.")
+HANSA_MUTANT(one_receipt_too_few, "sim --cluster", 1000,
+             "P1: A push is acknowledged with one copy fewer than the layout requires.")
+HANSA_MUTANT(drained_too_early, "sim --cluster", 1000,
+             "P5: A draining member is removed before the other members hold all of its blobs.")
+HANSA_MUTANT(push_guard_not_compared, "sim", 1000,
+             "P2, P7 (H5): A delete does not compare the push guard (in/), so it removes content that a concurrently "
+             "pushed manifest references.")
+HANSA_MUTANT(unbounded_staleness, "registry_test --gtest_filter=ClusterOutage.*", 1000,
+             "P6 (H10): A member that cannot reach the metadata store answers from its view regardless of how old "
+             "the view is.")
+HANSA_MUTANT(full_store_rejects_deletes, "meta_etcd_test --gtest_filter=EtcdStoreTest.*", 1000,
+             "P11 (H15): Deletes are also rejected when etcd is near its quota, so nothing can free space.")
+HANSA_MUTANT(retention_by_wall_clock, "upkeep_test --gtest_filter=Expire.*", 1000,
+             "P10 (H17): Retention takes the age of a tag from the wall clock, so a clock jump expires everything.")
+HANSA_MUTANT(referrers_without_barrier, "sim --oracle", 1000,
+             "P3 (H2): A referrers listing does not pass a barrier, so it misses a referrer that was just pushed "
+             "through another member.")
+HANSA_MUTANT(unknown_fields_dropped, "sim --cluster", 1000,
+             "P12 (H17): Fields that a newer version wrote to a record are dropped when an older member updates that "
+             "record.")
+HANSA_MUTANT(abandoned_upload_kept, "sim --memory", 3,
+             "P11: An abandoned upload never expires, so it keeps its memory and its file for as long as the node "
+             "runs.")
+HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
+             "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "
+             "cluster loses updates and parts of images, and the nemesis checkers must report that.")
+// clang-format on
