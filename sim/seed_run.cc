@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "sim/cluster_push_pull.h"
-#include "sim/memory_run.h"
-#include "sim/oracle_run.h"
-#include "sim/push_pull.h"
+#include "sim/workloads/cluster_push_pull.h"
+#include "sim/workloads/memory_run.h"
+#include "sim/workloads/oracle_run.h"
+#include "sim/workloads/push_pull.h"
 
 namespace hansa::sim {
 namespace {

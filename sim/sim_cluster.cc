@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "blob/disk/layout.h"
+#include "blob/disk/blob_paths.h"
 #include "node/identity.h"
 #include "sim/ports/disk_tree.h"
 
@@ -26,7 +26,7 @@ SimCluster::Machine::Machine(World& world, const std::string& machine, bool loud
 }
 
 void SimCluster::Machine::set_up() {
-  HANSA_ASSERT(disk.make_directories(std::string(root)), "a new disk takes a folder");
+  HANSA_ASSERT(disk.make_directories(std::string(root)), "a new disk takes a directory");
   const auto identity = node::prepare_identity(disk, random, std::string(root));
   HANSA_ASSERT(identity.has_value(), "a new disk takes an identity");
   id = io::NodeId(identity->node);
@@ -79,7 +79,7 @@ io::Task<void> SimCluster::begin(Machine* machine, std::shared_ptr<Life> life) {
                             .executor = machine->executor,
                             .log = machine->log,
                             .peers = &life->peer,
-                            .directory = nullptr,
+                            .peer_directory = nullptr,
                             .channels = versions_.channels(etcd_.channels(machine->client()), machine->newer)};
     auto started = co_await node::Node::start(ports, options_of(*machine));
     if (started) {
@@ -190,7 +190,7 @@ std::string SimCluster::start_error(std::size_t i) const {
 
 std::string SimCluster::disk_shown(std::size_t i) const {
   if (!ready(i)) return {};
-  auto view = node(i)->catalogue().snapshot();
+  auto view = node(i)->catalog().snapshot();
   if (!view) return {};
   const auto record = view->node(machines_[i].id.value());
   return record && *record ? (*record)->record.disk : std::string();
@@ -228,7 +228,7 @@ bool SimCluster::all_ready() const {
 bool SimCluster::sees_all(const Machine& machine) const {
   auto& node = *machine.life->node;
   if (node.status().members_alive != started()) return false;
-  auto view = node.catalogue().snapshot();
+  auto view = node.catalog().snapshot();
   if (!view) return false;
   const auto layout = view->layout();
   return layout && *layout && (*layout)->record.members.size() == started();

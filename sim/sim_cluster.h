@@ -22,7 +22,7 @@
 #include "io/wait.h"
 #include "node/node.h"
 #include "oci/digest.h"
-#include "sim/mixed_versions.h"
+#include "sim/workloads/mixed_versions.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/etcd_model.h"
@@ -36,7 +36,7 @@ struct SimClusterOptions {
   std::size_t nodes = 3;
   node::Options node = {};  // of each; root and cluster are set here
   bool loud = false;        // logs go to standard error
-  // An upgrade, and back: each life of a member is of this version or of a newer one (sim/mixed_versions.h).
+  // An upgrade, and back: each life of a member is of this version or of a newer one (sim/workloads/mixed_versions.h).
   bool mixed_versions = false;
 };
 
@@ -86,7 +86,7 @@ class SimCluster {
   node::Node* node(std::size_t i) const;
   // Why the last start of this life failed; empty: it did not.
   std::string start_error(std::size_t i) const;
-  // What the catalogue shows as this member's disk, by its own view; empty: it is not ready.
+  // What the catalog shows as this member's disk, by its own view; empty: it is not ready.
   std::string disk_shown(std::size_t i) const;
   // The nonce that this disk got when it was new.
   const std::string& first_disk(std::size_t i) const { return machines_[i].first_disk; }

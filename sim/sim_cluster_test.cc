@@ -7,7 +7,7 @@
 #include <set>
 
 #include "node/identity.h"
-#include "sim/image.h"
+#include "sim/workloads/image.h"
 #include "sim/ports/disk_tree.h"
 
 namespace hansa::sim {
@@ -54,7 +54,7 @@ class SimClusterTest : public ::testing::Test {
   }
   // By the marks, which are not of a future that was lost.
   bool all_marks_have(const std::string& content) {
-    auto view = cluster.node(0)->catalogue().snapshot();
+    auto view = cluster.node(0)->catalog().snapshot();
     const auto since = view ? view->since_of(sha256(content)).value() : 0;
     for (std::size_t i = 0; since != 0 && i < cluster.size(); ++i) {
       const auto mark = view->holds(cluster.id(i).value()).value();
@@ -186,7 +186,7 @@ TEST_F(SimClusterTest, ADiskThatNobodyKnowsClaimsNothingBeforeItsFilesWereHashed
   old.boot = old.next = "0123";
   restart_with(old);
   const auto claims = [this] {
-    auto view = cluster.node(1)->catalogue().snapshot().value();
+    auto view = cluster.node(1)->catalog().snapshot().value();
     const auto mark = view.holds(cluster.id(0).value()).value();
     return mark && !mark->record.at.empty();
   };
@@ -315,8 +315,8 @@ TEST_F(SimClusterTest, AfterARestoreOfEtcdAMemberThatWasStartedSinceTheBackupTak
   EXPECT_EQ(push(2, "new"), "pushed");
   EXPECT_TRUE(world.run_until([this] { return all_marks_have("new"); }, 30s));
   EXPECT_EQ(cluster.disk_shown(1), cluster.first_disk(1));
-  const auto tick = cluster.node(2)->catalogue().newest_tick();
-  EXPECT_TRUE(world.run_until([&] { return cluster.node(2)->catalogue().newest_tick() > tick + 1; }, 1h))
+  const auto tick = cluster.node(2)->catalog().newest_tick();
+  EXPECT_TRUE(world.run_until([&] { return cluster.node(2)->catalog().newest_tick() > tick + 1; }, 1h))
       << "the slow clock goes on";
 }
 

@@ -4,19 +4,19 @@
 #include <array>
 #include <set>
 
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::sim {
 namespace {
 
-using Rigs = testing::Types<RealRig, SimRig>;
+using Harnesses = testing::Types<RealHarness, SimHarness>;
 
-template <class Rig>
+template <class Harness>
 class ClockContract : public testing::Test {
  protected:
-  Rig rig;
+  Harness harness;
 };
-TYPED_TEST_SUITE(ClockContract, Rigs);
+TYPED_TEST_SUITE(ClockContract, Harnesses);
 
 constexpr io::Duration kShortSleep = std::chrono::milliseconds(20);
 
@@ -27,18 +27,18 @@ io::Task<void> sleep_shortly() {
 
 // Monotonic and boot time cover at least what a timer waited for, and all three kinds move on.
 TYPED_TEST(ClockContract, TimePassesWhileATimerRuns) {
-  const io::Clock& clock = this->rig.clock();
+  const io::Clock& clock = this->harness.clock();
   const auto monotonic = clock.monotonic();
   const auto boot = clock.boot();
   const auto wall = clock.wall();
-  this->rig.run(sleep_shortly());
+  this->harness.run(sleep_shortly());
   EXPECT_GE(clock.monotonic() - monotonic, std::chrono::milliseconds(20));
   EXPECT_GE(clock.boot() - boot, std::chrono::milliseconds(20));
   EXPECT_NE(clock.wall(), wall);
 }
 
 TYPED_TEST(ClockContract, MonotonicAndBootNeverGoBack) {
-  const io::Clock& clock = this->rig.clock();
+  const io::Clock& clock = this->harness.clock();
   auto monotonic = clock.monotonic();
   auto boot = clock.boot();
   for (int i = 0; i < 1000; ++i) {
@@ -52,22 +52,22 @@ TYPED_TEST(ClockContract, MonotonicAndBootNeverGoBack) {
 }
 
 TYPED_TEST(ClockContract, BootTimeIsAtLeastMonotonicTime) {
-  const auto monotonic = this->rig.clock().monotonic();
-  EXPECT_GE(this->rig.clock().boot().since_boot, monotonic.since_origin);
+  const auto monotonic = this->harness.clock().monotonic();
+  EXPECT_GE(this->harness.clock().boot().since_boot, monotonic.since_origin);
 }
 
 // The year is plausible: a clock that forgot its epoch shows.
 TYPED_TEST(ClockContract, WallTimeCountsFromTheUnixEpoch) {
-  EXPECT_GT(this->rig.clock().wall(), std::chrono::sys_days(std::chrono::year(2024) / 1 / 1));
-  EXPECT_LT(this->rig.clock().wall(), std::chrono::sys_days(std::chrono::year(2100) / 1 / 1));
+  EXPECT_GT(this->harness.clock().wall(), std::chrono::sys_days(std::chrono::year(2024) / 1 / 1));
+  EXPECT_LT(this->harness.clock().wall(), std::chrono::sys_days(std::chrono::year(2100) / 1 / 1));
 }
 
-template <class Rig>
+template <class Harness>
 class RandomContract : public testing::Test {
  protected:
-  Rig rig;
+  Harness harness;
 };
-TYPED_TEST_SUITE(RandomContract, Rigs);
+TYPED_TEST_SUITE(RandomContract, Harnesses);
 
 TYPED_TEST(RandomContract, FillsEveryByteOfAnyLength) {
   for (const std::size_t size : {0U, 1U, 7U, 8U, 9U, 1000U}) {
@@ -75,7 +75,7 @@ TYPED_TEST(RandomContract, FillsEveryByteOfAnyLength) {
     // A byte that is never written stays zero in all 20 draws; chance does that once in 2^160.
     for (int i = 0; i < 20; ++i) {
       std::vector<std::byte> drawn(size);
-      this->rig.random().fill(drawn);
+      this->harness.random().fill(drawn);
       for (std::size_t at = 0; at < size; ++at) seen[at] |= drawn[at];
     }
     for (const std::byte byte : seen) EXPECT_NE(byte, std::byte{0});
@@ -84,21 +84,21 @@ TYPED_TEST(RandomContract, FillsEveryByteOfAnyLength) {
 
 TYPED_TEST(RandomContract, NumbersDoNotRepeat) {
   std::set<std::uint64_t> seen;
-  for (int i = 0; i < 10'000; ++i) EXPECT_TRUE(seen.insert(this->rig.random().next()).second);
+  for (int i = 0; i < 10'000; ++i) EXPECT_TRUE(seen.insert(this->harness.random().next()).second);
 }
 
 TYPED_TEST(RandomContract, BelowIsUniformAndInRange) {
   std::array<int, 10> counts{};
-  for (int i = 0; i < 10'000; ++i) ++counts.at(this->rig.random().below(counts.size()));
+  for (int i = 0; i < 10'000; ++i) ++counts.at(this->harness.random().below(counts.size()));
   for (const int count : counts) {
     EXPECT_GT(count, 800);
     EXPECT_LT(count, 1200);
   }
-  EXPECT_EQ(this->rig.random().below(1), 0U);
+  EXPECT_EQ(this->harness.random().below(1), 0U);
 }
 
 TYPED_TEST(RandomContract, HexHasTwoDigitsPerByte) {
-  const std::string text = this->rig.random().hex(16);
+  const std::string text = this->harness.random().hex(16);
   EXPECT_EQ(text.size(), 32U);
   EXPECT_EQ(text.find_first_not_of("0123456789abcdef"), std::string::npos);
 }

@@ -26,7 +26,7 @@ SimDisk::SimDisk(World& world, std::string_view name)
 SimDisk::~SimDisk() = default;
 
 void SimDisk::stop(Loss loss) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ++life_;
   on_ = false;
   locked_.clear();
@@ -39,45 +39,45 @@ void SimDisk::stop(Loss loss) {
 }
 
 void SimDisk::start() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   on_ = true;
 }
 
 void SimDisk::fail(Fault fault) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_ASSERT(fault.nth > 0, "the first call is number 1");
   faults_.push_back(fault);
 }
 
 void SimDisk::clear_faults() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   faults_.clear();
 }
 
 std::uint64_t SimDisk::calls(Call call) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return counts_.at(index_of(call));
 }
 
 bool SimDisk::was_unreadable(const std::string& path) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return unreadable_.contains(path);
 }
 
 void SimDisk::set_capacity(std::optional<std::uint64_t> bytes) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   capacity_ = bytes;
 }
 
 void SimDisk::set_delay(io::Duration least, io::Duration most) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_ASSERT(io::Duration::zero() <= least && least <= most, "a delay is drawn from least to most");
   delay_least_ = least;
   delay_most_ = most;
 }
 
 void SimDisk::flip(const std::string& path, std::uint64_t offset) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto file = tree_->find(path, "flip");
   HANSA_ASSERT(file && offset < (*file)->data.size(), "a bit can only flip where a byte is");
   (*file)->data[offset] ^= kFlippedBit;
@@ -85,23 +85,23 @@ void SimDisk::flip(const std::string& path, std::uint64_t offset) {
 }
 
 std::unique_ptr<SimTree> SimDisk::image() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return tree_->copy_of_platter();
 }
 
 void SimDisk::set_back(std::unique_ptr<SimTree> image) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_ASSERT(!on_, "a disk is changed while the machine is off");
   tree_ = image ? std::move(image) : std::make_unique<SimTree>();
 }
 
 std::size_t SimDisk::memory() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return tree_->memory();
 }
 
 bool SimDisk::has(const std::string& path) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return tree_->find(path, "has").has_value();
 }
 
@@ -135,7 +135,7 @@ Result<void> SimDisk::check_alive(std::uint64_t life, const std::string& path) c
 }
 
 Result<std::unique_ptr<io::File>> SimDisk::open(const std::string& path, io::OpenMode mode) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_CHECK(begin(Call::open, path));
   HANSA_TRY(const auto place, tree_->place(path));
   auto inode = place.target();
@@ -151,7 +151,7 @@ Result<std::unique_ptr<io::File>> SimDisk::open(const std::string& path, io::Ope
 }
 
 Result<void> SimDisk::rename(const std::string& from, const std::string& to) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_CHECK(begin(Call::rename, from));
   const std::string what = "rename " + from + " to " + to;
   HANSA_TRY(const auto source, tree_->place(from));
@@ -171,7 +171,7 @@ Result<void> SimDisk::rename(const std::string& from, const std::string& to) {
 }
 
 Result<void> SimDisk::link(const std::string& from, const std::string& to) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_CHECK(begin(Call::link, from));
   const std::string what = "link " + from + " to " + to;
   HANSA_TRY(const auto inode, tree_->find(from, "link"));
@@ -183,7 +183,7 @@ Result<void> SimDisk::link(const std::string& from, const std::string& to) {
 }
 
 Result<void> SimDisk::remove(const std::string& path) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_CHECK(begin(Call::remove, path));
   HANSA_TRY(const auto place, tree_->place(path));
   const auto inode = place.target();
@@ -195,14 +195,14 @@ Result<void> SimDisk::remove(const std::string& path) {
 }
 
 Result<void> SimDisk::make_directories(const std::string& path) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_CHECK(begin(Call::make_directories, path));
   for (std::size_t slash = 0; slash != std::string::npos;) {
     slash = path.find('/', slash + 1);
-    const std::string folder = path.substr(0, slash);
-    HANSA_TRY(const auto place, tree_->place(folder));
+    const std::string directory = path.substr(0, slash);
+    HANSA_TRY(const auto place, tree_->place(directory));
     const auto inode = place.target();
-    if (inode && !inode->directory) return errno_error(ENOTDIR, "make directory " + folder);
+    if (inode && !inode->directory) return errno_error(ENOTDIR, "make directory " + directory);
     if (inode) continue;
     tree_->change({{{place.directory, place.name, std::make_shared<SimInode>(true)}}});
     tree_->sync_names(*place.directory);
@@ -211,7 +211,7 @@ Result<void> SimDisk::make_directories(const std::string& path) {
 }
 
 Result<void> SimDisk::sync_directory(const std::string& path) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_CHECK(begin(Call::sync_directory, path));
   HANSA_TRY(const auto inode, tree_->find(path, "sync directory"));
   if (!inode->directory) return errno_error(ENOTDIR, "sync directory " + path);
@@ -220,7 +220,7 @@ Result<void> SimDisk::sync_directory(const std::string& path) {
 }
 
 Result<std::vector<io::DirectoryEntry>> SimDisk::list(const std::string& path) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_CHECK(begin(Call::list, path));
   HANSA_TRY(const auto inode, tree_->find(path, "list"));
   if (!inode->directory) return errno_error(ENOTDIR, "list " + path);
@@ -230,14 +230,14 @@ Result<std::vector<io::DirectoryEntry>> SimDisk::list(const std::string& path) {
 }
 
 Result<io::FileInfo> SimDisk::info(const std::string& path) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_CHECK(begin(Call::info, path));
   HANSA_TRY(const auto inode, tree_->find(path, "stat"));
   return io::FileInfo{.directory = inode->directory, .size = inode->data.size(), .links = inode->links};
 }
 
 Result<io::DiskSpace> SimDisk::space(const std::string& path) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   HANSA_CHECK(begin(Call::space, path));
   HANSA_TRY(const auto inode, tree_->find(path, "statvfs"));
   const std::uint64_t total = capacity_.value_or(kTotalWithoutLimit);
@@ -245,7 +245,7 @@ Result<io::DiskSpace> SimDisk::space(const std::string& path) {
 }
 
 Result<std::unique_ptr<io::DirectoryLock>> SimDisk::lock(const std::string& directory) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   HANSA_CHECK(begin(Call::lock, directory));
   HANSA_TRY(const auto inode, tree_->find(directory, "lock"));
   if (!inode->directory) return errno_error(ENOTDIR, "lock " + directory);

@@ -23,7 +23,6 @@
 #include <cstdint>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -33,6 +32,7 @@
 #include "io/disk.h"
 #include "sim/ports/random.h"
 #include "sim/ports/world.h"
+#include "base/mutex.h"
 
 namespace hansa::sim {
 
@@ -125,7 +125,7 @@ class SimDisk final : public io::Disk {
   Result<void> check_alive(std::uint64_t life, const std::string& path) const;
 
   World& world_;
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   SimRandom random_;
   std::unique_ptr<SimTree> tree_;
   std::uint64_t life_ = 1;  // a handle of an earlier life is dead

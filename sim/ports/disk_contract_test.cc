@@ -12,18 +12,18 @@
 #include <vector>
 
 #include "base/memory.h"
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::sim {
 namespace {
 
 using io::OpenMode;
 
-template <class Rig>
+template <class Harness>
 class DiskContract : public testing::Test {
  protected:
-  std::string path(std::string_view name) const { return rig.folder() + "/" + std::string(name); }
-  io::Disk& disk() { return rig.disk(); }
+  std::string path(std::string_view name) const { return harness.directory() + "/" + std::string(name); }
+  io::Disk& disk() { return harness.disk(); }
 
   void write_file(std::string_view name, std::string_view text) {
     auto file = disk().open(path(name), OpenMode::create);
@@ -49,10 +49,10 @@ class DiskContract : public testing::Test {
     return result ? "ok" : std::string(to_string(result.error().code));
   }
 
-  Rig rig;
+  Harness harness;
 };
-using Rigs = testing::Types<RealRig, SimRig>;
-TYPED_TEST_SUITE(DiskContract, Rigs);
+using Harnesses = testing::Types<RealHarness, SimHarness>;
+TYPED_TEST_SUITE(DiskContract, Harnesses);
 
 TYPED_TEST(DiskContract, OpenModesDifferOnlyInWhatMustExist) {
   EXPECT_EQ(this->outcome(this->disk().open(this->path("a"), OpenMode::read)), "not_found");
@@ -68,9 +68,9 @@ TYPED_TEST(DiskContract, OpenModesDifferOnlyInWhatMustExist) {
 
 TYPED_TEST(DiskContract, ADirectoryIsNoFileToOpen) {
   for (const auto mode : {OpenMode::read, OpenMode::write, OpenMode::create}) {
-    EXPECT_EQ(this->outcome(this->disk().open(this->rig.folder(), mode)), "io");
+    EXPECT_EQ(this->outcome(this->disk().open(this->harness.directory(), mode)), "io");
   }
-  EXPECT_EQ(this->outcome(this->disk().open(this->rig.folder(), OpenMode::create_new)), "exists");
+  EXPECT_EQ(this->outcome(this->disk().open(this->harness.directory(), OpenMode::create_new)), "exists");
 }
 
 TYPED_TEST(DiskContract, APrivateFileIsItsOwnersAlone) {
@@ -134,8 +134,8 @@ TYPED_TEST(DiskContract, DirectWritesAreWritesLikeAnyOther) {
 }
 
 TEST(RealDisk, DirectWritesLeaveThePageCacheAlone) {
-  RealRig rig;
-  auto file = rig.disk().open(rig.folder() + "/a", OpenMode::create_new).value();
+  RealHarness harness;
+  auto file = harness.disk().open(harness.directory() + "/a", OpenMode::create_new).value();
   struct statfs system{};
   ASSERT_EQ(::fstatfs(file->descriptor(), &system), 0);
   if (system.f_type != EXT4_SUPER_MAGIC && system.f_type != XFS_SUPER_MAGIC) GTEST_SKIP() << "neither ext4 nor XFS";
@@ -186,7 +186,7 @@ TYPED_TEST(DiskContract, EverybodySeesAWriteAtOnceAndSyncsSucceed) {
   writer->start_writeback(0, 4);
   EXPECT_TRUE(writer->sync());
   EXPECT_TRUE(writer->sync());
-  EXPECT_TRUE(this->disk().sync_directory(this->rig.folder()));
+  EXPECT_TRUE(this->disk().sync_directory(this->harness.directory()));
   EXPECT_EQ(this->outcome(this->disk().sync_directory(this->path("missing"))), "not_found");
   EXPECT_EQ(this->outcome(this->disk().sync_directory(this->path("a"))), "io");
 }
@@ -234,7 +234,7 @@ TYPED_TEST(DiskContract, ALinkIsASecondNameOfTheSameFile) {
   EXPECT_EQ(this->disk().info(this->path("a")).value().links, 2U);
   EXPECT_EQ(this->outcome(this->disk().link(this->path("a"), this->path("b"))), "exists");
   EXPECT_EQ(this->outcome(this->disk().link(this->path("missing"), this->path("c"))), "not_found");
-  EXPECT_EQ(this->outcome(this->disk().link(this->rig.folder(), this->path("c"))), "io");
+  EXPECT_EQ(this->outcome(this->disk().link(this->harness.directory(), this->path("c"))), "io");
   // Renaming one name onto the other of the same file changes nothing, as POSIX has it.
   ASSERT_TRUE(this->disk().rename(this->path("a"), this->path("b")));
   EXPECT_EQ(this->disk().info(this->path("a")).value().links, 2U);
@@ -267,7 +267,7 @@ TYPED_TEST(DiskContract, ListIsSortedAndTellsDirectories) {
   for (const char* name : {"b", "a", "c", ".hidden", "B"}) this->write_file(name, "");
   ASSERT_TRUE(this->disk().make_directories(this->path("aa")));
   std::string seen;
-  for (const auto& entry : this->disk().list(this->rig.folder()).value()) {
+  for (const auto& entry : this->disk().list(this->harness.directory()).value()) {
     seen += entry.name + (entry.directory ? "/ " : " ");
   }
   EXPECT_EQ(seen, ".hidden B a aa/ b c ");
@@ -281,41 +281,41 @@ TYPED_TEST(DiskContract, InfoTellsKindSizeAndLinks) {
   EXPECT_FALSE(file.directory);
   EXPECT_EQ(file.size, 5U);
   EXPECT_EQ(file.links, 1U);
-  EXPECT_TRUE(this->disk().info(this->rig.folder()).value().directory);
+  EXPECT_TRUE(this->disk().info(this->harness.directory()).value().directory);
   EXPECT_EQ(this->outcome(this->disk().info(this->path("missing"))), "not_found");
 }
 
 TYPED_TEST(DiskContract, SpaceIsPlausible) {
-  const auto space = this->disk().space(this->rig.folder()).value();
+  const auto space = this->disk().space(this->harness.directory()).value();
   EXPECT_GT(space.total, 0U);
   EXPECT_LE(space.available, space.total);
   EXPECT_EQ(this->outcome(this->disk().space(this->path("missing"))), "not_found");
 }
 
 TYPED_TEST(DiskContract, ALockIsHeldByOneUntilItIsDropped) {
-  auto lock = this->disk().lock(this->rig.folder());
+  auto lock = this->disk().lock(this->harness.directory());
   ASSERT_TRUE(lock) << describe(lock.error());
-  const auto second = this->disk().lock(this->rig.folder());
+  const auto second = this->disk().lock(this->harness.directory());
   ASSERT_EQ(this->outcome(second), "conflict");
   const std::string pid = this->read_file(".lock");
   ASSERT_FALSE(pid.empty());
   EXPECT_NE(second.error().message.find("process " + pid), std::string::npos) << second.error().message;
-  EXPECT_NE(second.error().message.find(this->rig.folder()), std::string::npos) << second.error().message;
+  EXPECT_NE(second.error().message.find(this->harness.directory()), std::string::npos) << second.error().message;
   lock->reset();
-  EXPECT_EQ(this->outcome(this->disk().lock(this->rig.folder())), "ok");
+  EXPECT_EQ(this->outcome(this->disk().lock(this->harness.directory())), "ok");
   EXPECT_EQ(this->outcome(this->disk().lock(this->path("missing"))), "not_found");
 }
 
-TYPED_TEST(DiskContract, ALockTellsWhenAnotherFolderLiesInThePlaceOfItsOwn) {
-  const std::string folder = this->path("data");
-  ASSERT_TRUE(this->disk().make_directories(folder));
-  const auto lock = this->disk().lock(folder);
+TYPED_TEST(DiskContract, ALockTellsWhenAnotherDirectoryLiesInThePlaceOfItsOwn) {
+  const std::string directory = this->path("data");
+  ASSERT_TRUE(this->disk().make_directories(directory));
+  const auto lock = this->disk().lock(directory);
   ASSERT_TRUE(lock) << describe(lock.error());
   EXPECT_TRUE((*lock)->in_place());
-  ASSERT_TRUE(this->disk().rename(folder, this->path("away")));
+  ASSERT_TRUE(this->disk().rename(directory, this->path("away")));
   EXPECT_FALSE((*lock)->in_place());
-  ASSERT_TRUE(this->disk().make_directories(folder));
-  const auto other = this->disk().lock(folder);
+  ASSERT_TRUE(this->disk().make_directories(directory));
+  const auto other = this->disk().lock(directory);
   ASSERT_TRUE(other) << describe(other.error());
   EXPECT_FALSE((*lock)->in_place());
   EXPECT_TRUE((*other)->in_place());
@@ -340,8 +340,8 @@ TYPED_TEST(DiskContract, ThreadsMayShareADiskAndAFile) {
         for (std::size_t i = 0; i < 20; ++i) {
           if (auto done = file->write((i * kThreads + t) * kBlock, as_bytes(text)); !done)
             error = describe(done.error());
-          const std::string folder = this->path("deep/" + std::to_string(i));
-          if (auto done = this->disk().make_directories(folder); !done) error = describe(done.error());
+          const std::string directory = this->path("deep/" + std::to_string(i));
+          if (auto done = this->disk().make_directories(directory); !done) error = describe(done.error());
         }
       });
     }

@@ -78,7 +78,7 @@ void SimFile::put(std::uint64_t offset, ConstBytes data) {
 }
 
 Result<std::size_t> SimFile::read(std::uint64_t offset, Bytes out) {
-  const std::lock_guard lock(disk_.mutex_);
+  const MutexLock lock(disk_.mutex_);
   HANSA_CHECK(disk_.check_alive(life_, path_));
   HANSA_CHECK(disk_.begin(Call::read, path_));
   if (offset >= inode_->data.size()) return std::size_t{0};
@@ -88,7 +88,7 @@ Result<std::size_t> SimFile::read(std::uint64_t offset, Bytes out) {
 }
 
 Result<void> SimFile::write(std::uint64_t offset, ConstBytes data) {
-  const std::lock_guard lock(disk_.mutex_);
+  const MutexLock lock(disk_.mutex_);
   HANSA_CHECK(disk_.check_alive(life_, path_));
   HANSA_CHECK(check_writable());
   const auto begun = disk_.begin(Call::write, path_);
@@ -109,7 +109,7 @@ Result<void> SimFile::write(std::uint64_t offset, ConstBytes data) {
 }
 
 Result<void> SimFile::sync() {
-  const std::lock_guard lock(disk_.mutex_);
+  const MutexLock lock(disk_.mutex_);
   HANSA_CHECK(disk_.check_alive(life_, path_));
   const auto begun = disk_.begin(Call::sync, path_);
   if (begun) {
@@ -121,7 +121,7 @@ Result<void> SimFile::sync() {
 }
 
 Result<void> SimFile::truncate(std::uint64_t length) {
-  const std::lock_guard lock(disk_.mutex_);
+  const MutexLock lock(disk_.mutex_);
   HANSA_CHECK(disk_.check_alive(life_, path_));
   HANSA_CHECK(check_writable());
   HANSA_CHECK(disk_.begin(Call::truncate, path_));
@@ -133,25 +133,25 @@ Result<void> SimFile::truncate(std::uint64_t length) {
 }
 
 Result<std::uint64_t> SimFile::size() {
-  const std::lock_guard lock(disk_.mutex_);
+  const MutexLock lock(disk_.mutex_);
   HANSA_CHECK(disk_.check_alive(life_, path_));
   HANSA_CHECK(disk_.begin(Call::size, path_));
   return std::uint64_t{inode_->data.size()};
 }
 
 Result<std::uint64_t> SimFile::links() {
-  const std::lock_guard lock(disk_.mutex_);
+  const MutexLock lock(disk_.mutex_);
   HANSA_CHECK(disk_.check_alive(life_, path_));
   return inode_->links;
 }
 
 SimLock::~SimLock() {
-  const std::lock_guard lock(disk_.mutex_);
+  const MutexLock lock(disk_.mutex_);
   if (life_ == disk_.life_) disk_.locked_.erase(directory_.get());
 }
 
 bool SimLock::in_place() const {
-  const std::lock_guard lock(disk_.mutex_);
+  const MutexLock lock(disk_.mutex_);
   if (life_ != disk_.life_) return true;  // a machine that is off tells nothing
   const auto found = disk_.tree_->find(path_, "stat");
   return found && *found == directory_;

@@ -8,7 +8,7 @@
 #include <thread>
 #include <vector>
 
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::sim {
 namespace {
@@ -16,13 +16,13 @@ namespace {
 using namespace std::chrono_literals;
 using Ints = std::vector<int>;
 
-template <class Rig>
+template <class Harness>
 class ExecutorContract : public testing::Test {
  protected:
-  Rig rig;
+  Harness harness;
 };
-using Rigs = testing::Types<RealRig, SimRig>;
-TYPED_TEST_SUITE(ExecutorContract, Rigs);
+using Harnesses = testing::Types<RealHarness, SimHarness>;
+TYPED_TEST_SUITE(ExecutorContract, Harnesses);
 
 io::Task<void> sleep_a_bit(io::Duration duration) {
   const auto slept = co_await io::sleep_for(duration);
@@ -37,7 +37,7 @@ io::Task<void> post_five(io::Executor& executor, Ints* seen) {
 
 TYPED_TEST(ExecutorContract, PostedWorkRunsLaterInTheOrderOfTheCalls) {
   Ints seen;
-  this->rig.run(post_five(this->rig.executor(), &seen));
+  this->harness.run(post_five(this->harness.executor(), &seen));
   EXPECT_EQ(seen, (Ints{0, 1, 2, 3, 4}));
 }
 
@@ -50,7 +50,7 @@ io::Task<void> start_three_timers(io::Executor& executor, Ints* seen) {
 
 TYPED_TEST(ExecutorContract, TimersFireOnceInTheOrderOfTheirTimes) {
   Ints seen;
-  this->rig.run(start_three_timers(this->rig.executor(), &seen));
+  this->harness.run(start_three_timers(this->harness.executor(), &seen));
   EXPECT_EQ(seen, (Ints{1, 10, 30}));
 }
 
@@ -70,8 +70,8 @@ io::Task<void> cancel_timers(io::Executor& executor, io::Clock& clock, bool real
 
 TYPED_TEST(ExecutorContract, ACancelledTimerNeverFiresEvenIfItHasExpired) {
   Ints seen;
-  const bool real = std::is_same_v<TypeParam, RealRig>;
-  this->rig.run(cancel_timers(this->rig.executor(), this->rig.clock(), real, &seen));
+  const bool real = std::is_same_v<TypeParam, RealHarness>;
+  this->harness.run(cancel_timers(this->harness.executor(), this->harness.clock(), real, &seen));
   EXPECT_TRUE(seen.empty());
 }
 
@@ -83,7 +83,7 @@ io::Task<void> very_long_timer(io::Executor& executor, bool* fired) {
 
 TYPED_TEST(ExecutorContract, AnEndlessDelayDoesNotOverflow) {
   bool fired = false;
-  this->rig.run(very_long_timer(this->rig.executor(), &fired));
+  this->harness.run(very_long_timer(this->harness.executor(), &fired));
   EXPECT_FALSE(fired);
 }
 
@@ -103,9 +103,9 @@ io::Task<void> work_in_every_pool(io::Executor& executor, Ints* results) {
 
 TYPED_TEST(ExecutorContract, BlockingWorkRunsOffTheThreadAndItsResultComesBack) {
   Ints results;
-  this->rig.run(work_in_every_pool(this->rig.executor(), &results));
+  this->harness.run(work_in_every_pool(this->harness.executor(), &results));
   EXPECT_EQ(results, (Ints{0, 1, 2, 3, 4, 5, 6}));
-  EXPECT_FALSE(this->rig.executor().on_this_thread());
+  EXPECT_FALSE(this->harness.executor().on_this_thread());
 }
 
 io::Task<void> count_up(std::atomic<int>* counter) {
@@ -123,7 +123,7 @@ io::Task<void> spawn_ten(io::Executor& executor, std::atomic<int>* counter) {
 
 TYPED_TEST(ExecutorContract, AFullQueueMakesWorkWaitAndLosesNone) {
   std::atomic<int> counter = 0;
-  this->rig.run(spawn_ten(this->rig.executor(), &counter));
+  this->harness.run(spawn_ten(this->harness.executor(), &counter));
   EXPECT_EQ(counter, 1000);
 }
 

@@ -23,7 +23,7 @@ std::uint64_t derive_seed(std::uint64_t seed, std::string_view name) {
 }
 
 void SimRandom::fill(Bytes out) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   while (!out.empty()) {
     state_ += kStep;
     const std::uint64_t value = mix(state_);

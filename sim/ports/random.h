@@ -5,10 +5,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
-#include <mutex>
 #include <string_view>
 
 #include "io/random.h"
+#include "base/mutex.h"
 
 namespace hansa::sim {
 
@@ -30,7 +30,7 @@ class SimRandom final : public io::Random {
   std::uint64_t between(std::uint64_t low, std::uint64_t high);
 
  private:
-  std::mutex mutex_;
+  Mutex mutex_;
   std::uint64_t state_;
 };
 

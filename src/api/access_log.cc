@@ -5,7 +5,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "http/text.h"
+#include "http/protocol/text.h"
 
 namespace hansa::api {
 namespace {

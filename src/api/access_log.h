@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/log.h"
-#include "http/message.h"
+#include "http/protocol/message.h"
 #include "io/time.h"
 
 namespace hansa::api {

@@ -8,7 +8,7 @@
 #include "api/operations.h"
 #include "api/spec_error.h"
 #include "api/token.h"
-#include "http/client_network.h"
+#include "http/server/client_network.h"
 
 namespace hansa::api {
 namespace {
@@ -35,7 +35,7 @@ Result<oci::RepositoryName> repository_of(const std::vector<std::string_view>& s
   return oci::RepositoryName::parse(name);
 }
 
-// Where tokens are offered, the catalogue is a ping too: who asks for it without a password, having one, would not know
+// Where tokens are offered, the catalog is a ping too: who asks for it without a password, having one, would not know
 // what is left out.
 auth::Credentials credentials_of(const http::Request& request, Need need, bool tokens) {
   auth::Credentials credentials;

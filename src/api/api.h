@@ -13,7 +13,7 @@
 #include "api/route.h"
 #include "auth/authenticator.h"
 #include "base/log.h"
-#include "http/server.h"
+#include "http/server/server.h"
 #include "io/clock.h"
 #include "metrics/server_metrics.h"
 #include "registry/registry.h"
@@ -42,7 +42,7 @@ struct Services {
   std::function<bool()> ready;
   std::function<bool()> started;
   Options options;
-  // GET /v2/_hansa/cluster: the members as JSON (cluster/status.h).
+  // GET /v2/_hansa/cluster: the members as JSON (cluster/status/status.h).
   std::function<io::Task<Result<std::string>>()> cluster;
   Logger* audit = nullptr;  // a line per successful change (log.audit); null: none is kept
   std::shared_ptr<BodyMemory> bodies = std::make_shared<BodyMemory>();   // of requests

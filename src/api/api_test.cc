@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "api/spec_error.h"
-#include "api/testing/bed.h"
+#include "api/testing/fixture.h"
 #include "api/testing/memory_registry.h"
 
 namespace hansa::api {
@@ -53,14 +53,14 @@ std::vector<Route> routes() {
 
 class ApiTest : public ::testing::Test {
  protected:
-  ApiTest() { bed.set_routes(routes()); }
+  ApiTest() { fixture.set_routes(routes()); }
   void expect_echo(const std::string& target, const std::string& name, const std::string& parameter) {
-    const auto response = bed.get(target);
+    const auto response = fixture.get(target);
     EXPECT_EQ(response.status, 200) << target;
     EXPECT_EQ(text_of(response), name + "|" + parameter + "|") << target;
   }
   testing::MemoryRegistry registry;
-  testing::Bed bed{registry};
+  testing::Fixture fixture{registry};
 };
 
 TEST_F(ApiTest, RepositoriesMayHaveComponentsNamedLikeTheApi) {
@@ -77,109 +77,109 @@ TEST_F(ApiTest, RepositoriesMayHaveComponentsNamedLikeTheApi) {
 
 TEST_F(ApiTest, EncodedCharactersAreDecodedButNeverSeparate) {
   expect_echo("/v2/a/manifests/sha256%3Aabc", "a", "sha256:abc");
-  expect_error(bed.get("/v2/a%2Fb/manifests/v1"), 400, "NAME_INVALID");
+  expect_error(fixture.get("/v2/a%2Fb/manifests/v1"), 400, "NAME_INVALID");
   expect_echo("/v2/a/manifests/a%2Fb", "a", "a/b");
 }
 
 TEST_F(ApiTest, NamesOutsideTheGrammarAreNameInvalid) {
-  expect_error(bed.get("/v2/A/manifests/v1"), 400, "NAME_INVALID");
+  expect_error(fixture.get("/v2/A/manifests/v1"), 400, "NAME_INVALID");
   // No component vanishes, at the beginning either: what others read as one name is not another here.
   for (const auto* path :
        {"/v2//a/manifests/v1", "/v2/a//b/manifests/v1", "/v2/a//manifests/v1", "/v2///manifests/v1"}) {
-    expect_error(bed.get(path), 400, "NAME_INVALID");
+    expect_error(fixture.get(path), 400, "NAME_INVALID");
   }
-  expect_error(bed.get("/v2/../manifests/v1"), 400, "NAME_INVALID");
-  expect_error(bed.get("/v2/" + std::string(256, 'a') + "/tags/list"), 400, "NAME_INVALID");
+  expect_error(fixture.get("/v2/../manifests/v1"), 400, "NAME_INVALID");
+  expect_error(fixture.get("/v2/" + std::string(256, 'a') + "/tags/list"), 400, "NAME_INVALID");
   expect_echo("/v2/" + std::string(255, 'a') + "/tags/list", std::string(255, 'a'), "");
 }
 
 TEST_F(ApiTest, UnknownPathsAre404AndUnknownMethods405WithAllow) {
-  expect_error(bed.get("/nothing"), 404, "UNSUPPORTED");
-  expect_error(bed.get("/v2"), 404, "UNSUPPORTED");
-  expect_error(bed.get("/v2/a/manifests/"), 404, "UNSUPPORTED");
-  const auto response = bed.send(Method::patch, "/v2/a/manifests/v1");
+  expect_error(fixture.get("/nothing"), 404, "UNSUPPORTED");
+  expect_error(fixture.get("/v2"), 404, "UNSUPPORTED");
+  expect_error(fixture.get("/v2/a/manifests/"), 404, "UNSUPPORTED");
+  const auto response = fixture.send(Method::patch, "/v2/a/manifests/v1");
   expect_error(response, 405, "UNSUPPORTED");
   EXPECT_EQ(header(response, "Allow"), "GET, HEAD, PUT, DELETE, OPTIONS");
-  EXPECT_EQ(header(bed.send(Method::post, "/v2/a/blobs/uploads"), "Allow"), "GET, HEAD, OPTIONS");
+  EXPECT_EQ(header(fixture.send(Method::post, "/v2/a/blobs/uploads"), "Allow"), "GET, HEAD, OPTIONS");
 }
 
 TEST_F(ApiTest, HeadIsAnsweredByGetWithoutItsBody) {
-  const auto response = bed.send(Method::head, "/v2/a/tags/list");
+  const auto response = fixture.send(Method::head, "/v2/a/tags/list");
   EXPECT_EQ(response.status, 200);
   EXPECT_EQ(response.head_length, 3U);
   EXPECT_TRUE(std::holds_alternative<std::monostate>(response.body));
 }
 
 TEST_F(ApiTest, EveryV2AnswerNamesTheApiVersion) {
-  bed.users.on = true;
-  bed.users.rights->anonymous_all = false;
+  fixture.users.on = true;
+  fixture.users.rights->anonymous_all = false;
   for (const std::string target : {"/v2/", "/v2/a/tags/list", "/v2/x"}) {
-    EXPECT_EQ(header(bed.get(target), "Docker-Distribution-Api-Version"), "registry/2.0") << target;
+    EXPECT_EQ(header(fixture.get(target), "Docker-Distribution-Api-Version"), "registry/2.0") << target;
   }
-  EXPECT_FALSE(bed.get("/livez").headers.get("Docker-Distribution-Api-Version"));
+  EXPECT_FALSE(fixture.get("/livez").headers.get("Docker-Distribution-Api-Version"));
 }
 
 TEST_F(ApiTest, WithoutCredentialsA401CarriesTheChallenge) {
-  bed.users.on = true;
-  bed.users.rights->anonymous_all = false;
-  const auto response = bed.get("/v2/a/tags/list");
+  fixture.users.on = true;
+  fixture.users.rights->anonymous_all = false;
+  const auto response = fixture.get("/v2/a/tags/list");
   expect_error(response, 401, "UNAUTHORIZED");
   EXPECT_EQ(header(response, "WWW-Authenticate"), R"(Basic realm="here")");
-  expect_error(bed.get("/v2/a/tags/list", {{"Authorization", "mallory"}}), 401, "UNAUTHORIZED");
+  expect_error(fixture.get("/v2/a/tags/list", {{"Authorization", "mallory"}}), 401, "UNAUTHORIZED");
   // The web interface asks for the password itself.
-  EXPECT_FALSE(bed.get("/v2/", {{"X-ZOT-API-CLIENT", "zot-ui"}}).headers.get("WWW-Authenticate"));
-  EXPECT_EQ(text_of(bed.get("/v2/a/tags/list", {{"Authorization", "alice"}})), "a||alice");
+  EXPECT_FALSE(fixture.get("/v2/", {{"X-ZOT-API-CLIENT", "zot-ui"}}).headers.get("WWW-Authenticate"));
+  EXPECT_EQ(text_of(fixture.get("/v2/a/tags/list", {{"Authorization", "alice"}})), "a||alice");
 }
 
 TEST_F(ApiTest, MissingRightsAre403ForTheKnownAnd401ForTheAnonymous) {
-  bed.users.on = true;
-  bed.users.rights->anonymous_all = false;
-  bed.users.rights->anonymous_reads = true;
-  EXPECT_EQ(bed.get("/v2/a/tags/list").status, 200);
-  const auto anonymous = bed.send(Method::put, "/v2/a/manifests/v1");
+  fixture.users.on = true;
+  fixture.users.rights->anonymous_all = false;
+  fixture.users.rights->anonymous_reads = true;
+  EXPECT_EQ(fixture.get("/v2/a/tags/list").status, 200);
+  const auto anonymous = fixture.send(Method::put, "/v2/a/manifests/v1");
   expect_error(anonymous, 401, "UNAUTHORIZED");
   EXPECT_EQ(header(anonymous, "WWW-Authenticate"), R"(Basic realm="here")");
   const testing::Fields bob = {{"Authorization", "bob"}};
-  expect_error(bed.send(Method::put, "/v2/a/manifests/v1", bob), 403, "DENIED");
-  expect_error(bed.send(Method::del, "/v2/a/manifests/v1", bob), 403, "DENIED");
-  expect_error(bed.send(Method::post, "/v2/a/blobs/uploads/", bob), 403, "DENIED");
-  EXPECT_EQ(bed.send(Method::put, "/v2/a/manifests/v1", {{"Authorization", "alice"}}).status, 200);
+  expect_error(fixture.send(Method::put, "/v2/a/manifests/v1", bob), 403, "DENIED");
+  expect_error(fixture.send(Method::del, "/v2/a/manifests/v1", bob), 403, "DENIED");
+  expect_error(fixture.send(Method::post, "/v2/a/blobs/uploads/", bob), 403, "DENIED");
+  EXPECT_EQ(fixture.send(Method::put, "/v2/a/manifests/v1", {{"Authorization", "alice"}}).status, 200);
 }
 
 TEST_F(ApiTest, TheAuthenticatorSeesAllThatTellsWhoAsks) {
-  bed.get("/v2/", {{"Authorization", "alice"}, {"User-Agent", "docker/1"}});
-  EXPECT_EQ(bed.users.last.authorization, "alice");
-  EXPECT_EQ(bed.users.last.user_agent, "docker/1");
-  EXPECT_EQ(bed.users.last.certificate_name, "carol");
-  EXPECT_TRUE(bed.users.last.ping);
-  EXPECT_FALSE(bed.users.last.several);
-  bed.get("/v2/a/tags/list", {{"Authorization", "alice"}, {"Authorization", "bob"}});
-  EXPECT_TRUE(bed.users.last.several);
-  EXPECT_FALSE(bed.users.last.ping);
-  EXPECT_FALSE(bed.users.last.metrics);
-  bed.get("/metrics");
-  EXPECT_TRUE(bed.users.last.metrics);
+  fixture.get("/v2/", {{"Authorization", "alice"}, {"User-Agent", "docker/1"}});
+  EXPECT_EQ(fixture.users.last.authorization, "alice");
+  EXPECT_EQ(fixture.users.last.user_agent, "docker/1");
+  EXPECT_EQ(fixture.users.last.certificate_name, "carol");
+  EXPECT_TRUE(fixture.users.last.ping);
+  EXPECT_FALSE(fixture.users.last.several);
+  fixture.get("/v2/a/tags/list", {{"Authorization", "alice"}, {"Authorization", "bob"}});
+  EXPECT_TRUE(fixture.users.last.several);
+  EXPECT_FALSE(fixture.users.last.ping);
+  EXPECT_FALSE(fixture.users.last.metrics);
+  fixture.get("/metrics");
+  EXPECT_TRUE(fixture.users.last.metrics);
 }
 
 TEST_F(ApiTest, PreflightNeedsNoLogin) {
-  bed.users.on = true;
-  bed.users.rights->anonymous_all = false;
-  const auto response = bed.send(Method::options, "/v2/a/manifests/v1");
+  fixture.users.on = true;
+  fixture.users.rights->anonymous_all = false;
+  const auto response = fixture.send(Method::options, "/v2/a/manifests/v1");
   EXPECT_EQ(response.status, 204);
   EXPECT_EQ(header(response, "Access-Control-Allow-Origin"), "*");
   EXPECT_EQ(header(response, "Allow"), "GET, HEAD, PUT, DELETE, OPTIONS");
   EXPECT_EQ(header(response, "Access-Control-Allow-Headers"),
             "Authorization,content-type,X-ZOT-API-CLIENT,Accept,Cache-Control");
   EXPECT_FALSE(response.headers.get("Access-Control-Allow-Credentials"));
-  EXPECT_EQ(bed.send(Method::options, "/v2/a/blobs/x").status, 204);
-  EXPECT_EQ(bed.send(Method::options, "/nothing").status, 404);
+  EXPECT_EQ(fixture.send(Method::options, "/v2/a/blobs/x").status, 204);
+  EXPECT_EQ(fixture.send(Method::options, "/nothing").status, 404);
 }
 
 TEST_F(ApiTest, PreflightOffersChangesOnlyWhereAnOriginIsConfigured) {
   const auto offered = [&](const std::string& origin) {
-    bed.options.allow_origin = origin;
-    bed.set_routes(routes());
-    return header(bed.send(Method::options, "/v2/a/manifests/v1"), "Access-Control-Allow-Methods");
+    fixture.options.allow_origin = origin;
+    fixture.set_routes(routes());
+    return header(fixture.send(Method::options, "/v2/a/manifests/v1"), "Access-Control-Allow-Methods");
   };
   EXPECT_EQ(offered(""), "GET, HEAD, OPTIONS");
   EXPECT_EQ(offered("*"), "GET, HEAD, PUT, DELETE, OPTIONS");
@@ -187,10 +187,10 @@ TEST_F(ApiTest, PreflightOffersChangesOnlyWhereAnOriginIsConfigured) {
 }
 
 TEST_F(ApiTest, AConfiguredOriginMayUseCredentials) {
-  bed.users.on = true;
-  bed.options.allow_origin = "https://ui.example";
-  bed.set_routes(routes());
-  const auto response = bed.get("/v2/", {{"Authorization", "alice"}});
+  fixture.users.on = true;
+  fixture.options.allow_origin = "https://ui.example";
+  fixture.set_routes(routes());
+  const auto response = fixture.get("/v2/", {{"Authorization", "alice"}});
   EXPECT_EQ(header(response, "Access-Control-Allow-Origin"), "https://ui.example");
   EXPECT_EQ(header(response, "Access-Control-Allow-Credentials"), "true");
 }
@@ -201,9 +201,9 @@ TEST_F(ApiTest, APageOfAnotherOriginChangesNothingInAUsersName) {
     testing::Fields all = fields;
     all.emplace_back("Authorization", "alice");
     all.emplace_back("Host", "hub.example:5000");
-    return bed.send(method, path, all).status;
+    return fixture.send(method, path, all).status;
   };
-  bed.users.on = true;
+  fixture.users.on = true;
   EXPECT_EQ(status({}), 200);  // no browser
   EXPECT_EQ(status({{"Origin", "https://HUB.example:5000"}}), 200);
   EXPECT_EQ(status({{"Sec-Fetch-Site", "same-origin"}, {"Origin", "https://proxy.example"}}), 200);
@@ -214,13 +214,13 @@ TEST_F(ApiTest, APageOfAnotherOriginChangesNothingInAUsersName) {
   }
   EXPECT_EQ(status({{"Sec-Fetch-Site", "cross-site"}}), 403);
   EXPECT_EQ(status({{"Sec-Fetch-Site", "same-site"}}), 403);
-  EXPECT_EQ(bed.send(Method::put, path, {{"Origin", "https://evil.example"}}).status, 401);
-  bed.options.allow_origin = "https://ui.example";
-  bed.set_routes(routes());
+  EXPECT_EQ(fixture.send(Method::put, path, {{"Origin", "https://evil.example"}}).status, 401);
+  fixture.options.allow_origin = "https://ui.example";
+  fixture.set_routes(routes());
   EXPECT_EQ(status({{"Sec-Fetch-Site", "cross-site"}, {"Origin", "https://ui.example"}}), 200);
   EXPECT_EQ(status({{"Sec-Fetch-Site", "cross-site"}, {"Origin", "https://evil.example"}}), 403);
-  bed.options.allow_origin = "*";  // with which browsers send no passwords either
-  bed.set_routes(routes());
+  fixture.options.allow_origin = "*";  // with which browsers send no passwords either
+  fixture.set_routes(routes());
   EXPECT_EQ(status({{"Origin", "https://evil.example"}}), 403);
 }
 
@@ -228,49 +228,49 @@ TEST_F(ApiTest, APageOfAnotherOriginChangesNothingInAUsersName) {
 // does not.
 TEST_F(ApiTest, APageOfAnotherOriginChangesNothingWhereNobodyLogsIn) {
   const testing::Fields evil = {{"Origin", "https://evil.example"}, {"Host", "hub.example"}};
-  const auto status = [&](Method method) { return bed.send(method, "/v2/a/manifests/v1", evil).status; };
+  const auto status = [&](Method method) { return fixture.send(method, "/v2/a/manifests/v1", evil).status; };
   EXPECT_EQ(status(Method::put), 403);
   EXPECT_EQ(status(Method::del), 403);
   EXPECT_EQ(status(Method::get), 200);
-  EXPECT_EQ(bed.send(Method::put, "/v2/a/manifests/v1").status, 200);
+  EXPECT_EQ(fixture.send(Method::put, "/v2/a/manifests/v1").status, 200);
   // Beside users the anonymous caller is refused in the same way: a login would not help.
-  bed.users.on = true;
-  bed.users.rights->anonymous_reads = true;
-  const auto refused = bed.send(Method::put, "/v2/a/manifests/v1", evil);
+  fixture.users.on = true;
+  fixture.users.rights->anonymous_reads = true;
+  const auto refused = fixture.send(Method::put, "/v2/a/manifests/v1", evil);
   expect_error(refused, 403, "DENIED");
   EXPECT_FALSE(refused.headers.get("WWW-Authenticate"));
   for (const std::string origin : {"*", "https://evil.example"}) {
-    bed.options.allow_origin = origin;
-    bed.set_routes(routes());
+    fixture.options.allow_origin = origin;
+    fixture.set_routes(routes());
     EXPECT_EQ(status(Method::put), 200) << origin;
   }
 }
 
 TEST_F(ApiTest, ABodyOverTheRoutesLimitIsRefusedUnread) {
-  expect_error(bed.send(Method::put, "/v2/a/manifests/v1", {}, std::string(11, 'x')), 413, "MANIFEST_INVALID");
-  EXPECT_EQ(bed.send(Method::put, "/v2/a/manifests/v1", {}, std::string(10, 'x')).status, 200);
+  expect_error(fixture.send(Method::put, "/v2/a/manifests/v1", {}, std::string(11, 'x')), 413, "MANIFEST_INVALID");
+  EXPECT_EQ(fixture.send(Method::put, "/v2/a/manifests/v1", {}, std::string(10, 'x')).status, 200);
 }
 
 TEST_F(ApiTest, WhatA500SaysAboutOurInsideStaysInTheLog) {
-  const auto response = bed.get("/broken");
+  const auto response = fixture.get("/broken");
   expect_error(response, 500, "UNKNOWN");
   EXPECT_EQ(text_of(response).find("secret"), std::string::npos);
-  ASSERT_EQ(bed.log.lines.size(), 2U);
-  EXPECT_EQ(bed.log.lines[0].message, "request failed");
-  EXPECT_NE(bed.log.lines[0].fields["error"].find("/secret/path"), std::string::npos);
+  ASSERT_EQ(fixture.log.lines.size(), 2U);
+  EXPECT_EQ(fixture.log.lines[0].message, "request failed");
+  EXPECT_NE(fixture.log.lines[0].fields["error"].find("/secret/path"), std::string::npos);
 }
 
 TEST_F(ApiTest, ABusyServerSaysWhenToComeBack) {
-  const auto response = bed.get("/busy");
+  const auto response = fixture.get("/busy");
   expect_error(response, 429, "TOOMANYREQUESTS");
   EXPECT_EQ(header(response, "Retry-After"), "1");
 }
 
 TEST_F(ApiTest, TheAccessLogMasksCredentials) {
-  bed.users.on = true;
-  bed.get("/v2/a/tags/list?n=3", {{"Authorization", "alice"}, {"Accept", "x"}, {"Accept", "y"}});
-  ASSERT_EQ(bed.log.lines.size(), 1U);
-  auto& line = bed.log.lines[0];
+  fixture.users.on = true;
+  fixture.get("/v2/a/tags/list?n=3", {{"Authorization", "alice"}, {"Accept", "x"}, {"Accept", "y"}});
+  ASSERT_EQ(fixture.log.lines.size(), 1U);
+  auto& line = fixture.log.lines[0];
   EXPECT_EQ(line.message, "HTTP API");
   EXPECT_EQ(line.fields["username"], "alice");
   EXPECT_EQ(line.fields["clientIP"], "192.0.2.1");
@@ -286,9 +286,9 @@ TEST_F(ApiTest, WhatAClientSendsDoesNotSwellTheAccessLog) {
   const std::string long_value(3000, '\xff');
   testing::Fields fields = {{"Accept", "x"}, {"User-Agent", std::string(300, 'u')}};
   for (int i = 0; i < 20; ++i) fields.emplace_back("X-" + std::to_string(i), long_value);
-  bed.get("/v2/a/tags/list?n=3&last=" + std::string(15'000, 'l'), fields);
-  ASSERT_EQ(bed.log.lines.size(), 1U);
-  auto& line = bed.log.lines[0];
+  fixture.get("/v2/a/tags/list?n=3&last=" + std::string(15'000, 'l'), fields);
+  ASSERT_EQ(fixture.log.lines.size(), 1U);
+  auto& line = fixture.log.lines[0];
   EXPECT_LE(line.fields["headers"].size(), max_logged_headers);
   EXPECT_NE(line.fields["headers"].find(R"("Accept":["x"])"), std::string::npos);
   EXPECT_NE(line.fields["headers"].find('"' + std::string(max_logged_value, 'u') + "...\""), std::string::npos);
@@ -298,61 +298,61 @@ TEST_F(ApiTest, WhatAClientSendsDoesNotSwellTheAccessLog) {
 
 TEST_F(ApiTest, NoLogHasATicket) {
   for (const char* target : {"/v2/a/tags/list?n=3&ticket=5f.secret", "/broken?ticket=5f.secret"}) {
-    bed.log.lines.clear();
-    bed.get(target);
-    EXPECT_FALSE(bed.log.lines.empty());
-    for (auto& line : bed.log.lines) EXPECT_EQ(line.fields["path"].find("secret"), std::string::npos) << line.message;
+    fixture.log.lines.clear();
+    fixture.get(target);
+    EXPECT_FALSE(fixture.log.lines.empty());
+    for (auto& line : fixture.log.lines) EXPECT_EQ(line.fields["path"].find("secret"), std::string::npos) << line.message;
   }
 }
 
 // Whoever pushes is not told where our files are, but what is the matter and who can help.
 TEST_F(ApiTest, AFullDiskIsSaidInWordsThatHelp) {
-  const auto response = bed.get("/full");
+  const auto response = fixture.get("/full");
   expect_error(response, 507, "UNAVAILABLE");
   EXPECT_EQ(text_of(response).find("/secret/path"), std::string::npos);
   EXPECT_NE(text_of(response).find("disk"), std::string::npos);
-  ASSERT_FALSE(bed.log.lines.empty());
-  EXPECT_NE(bed.log.lines[0].fields["error"].find("/secret/path"), std::string::npos);
+  ASSERT_FALSE(fixture.log.lines.empty());
+  EXPECT_NE(fixture.log.lines[0].fields["error"].find("/secret/path"), std::string::npos);
 }
 
 TEST_F(ApiTest, HealthIsOpenToAllAndNotLogged) {
-  bed.users.on = true;
-  bed.users.rights->anonymous_all = false;
+  fixture.users.on = true;
+  fixture.users.rights->anonymous_all = false;
   bool ready = false;
-  bed.ready = [&] { return ready; };
-  bed.set_routes(routes());
-  EXPECT_EQ(bed.get("/livez").status, 200);
-  EXPECT_EQ(bed.get("/startupz").status, 200);
-  const auto early = bed.get("/readyz");
+  fixture.ready = [&] { return ready; };
+  fixture.set_routes(routes());
+  EXPECT_EQ(fixture.get("/livez").status, 200);
+  EXPECT_EQ(fixture.get("/startupz").status, 200);
+  const auto early = fixture.get("/readyz");
   EXPECT_EQ(early.status, 503);
   EXPECT_EQ(header(early, "Retry-After"), "1");
   ready = true;
-  EXPECT_EQ(text_of(bed.get("/readyz")), "ok");
-  EXPECT_TRUE(bed.log.lines.empty());
+  EXPECT_EQ(text_of(fixture.get("/readyz")), "ok");
+  EXPECT_TRUE(fixture.log.lines.empty());
 }
 
 TEST_F(ApiTest, MetricsAreForThoseWhoMayReadThem) {
-  bed.get("/v2/");
-  const auto open = bed.get("/metrics");
+  fixture.get("/v2/");
+  const auto open = fixture.get("/metrics");
   EXPECT_EQ(open.status, 200);
   EXPECT_EQ(header(open, "Content-Type"), "text/plain; version=0.0.4; charset=utf-8");
   EXPECT_NE(text_of(open).find(R"(zot_http_requests_total{code="200",method="GET"} 1)"), std::string::npos);
-  bed.users.on = true;
-  bed.users.rights->anonymous_all = false;
-  expect_error(bed.get("/metrics"), 401, "UNAUTHORIZED");
-  expect_error(bed.get("/metrics", {{"Authorization", "bob"}}), 403, "DENIED");
-  EXPECT_EQ(bed.get("/metrics", {{"Authorization", "alice"}}).status, 200);
-  bed.options.metrics_path = "/observe/me";
-  bed.set_routes(routes());
-  EXPECT_EQ(bed.get("/metrics").status, 404);
-  EXPECT_EQ(bed.get("/observe/me", {{"Authorization", "alice"}}).status, 200);
+  fixture.users.on = true;
+  fixture.users.rights->anonymous_all = false;
+  expect_error(fixture.get("/metrics"), 401, "UNAUTHORIZED");
+  expect_error(fixture.get("/metrics", {{"Authorization", "bob"}}), 403, "DENIED");
+  EXPECT_EQ(fixture.get("/metrics", {{"Authorization", "alice"}}).status, 200);
+  fixture.options.metrics_path = "/observe/me";
+  fixture.set_routes(routes());
+  EXPECT_EQ(fixture.get("/metrics").status, 404);
+  EXPECT_EQ(fixture.get("/observe/me", {{"Authorization", "alice"}}).status, 200);
 }
 
 TEST_F(ApiTest, NamesOfRepositoriesThatCallersMakeUpAreNotInTheMetrics) {
-  bed.users.on = true;
-  EXPECT_EQ(bed.get("/v2/known/tags/list", {{"Authorization", "bob"}}).status, 200);
-  EXPECT_EQ(bed.send(Method::put, "/v2/made-up/manifests/v1", {{"Authorization", "bob"}}).status, 403);
-  const std::string text = bed.metrics.render();
+  fixture.users.on = true;
+  EXPECT_EQ(fixture.get("/v2/known/tags/list", {{"Authorization", "bob"}}).status, 200);
+  EXPECT_EQ(fixture.send(Method::put, "/v2/made-up/manifests/v1", {{"Authorization", "bob"}}).status, 403);
+  const std::string text = fixture.metrics.render();
   EXPECT_NE(text.find("\"known\""), std::string::npos);
   EXPECT_EQ(text.find("made-up"), std::string::npos);
 }

@@ -4,7 +4,7 @@ namespace hansa::api {
 
 BodyMemory::Part::~Part() {
   if (bytes_ == 0) return;
-  const std::lock_guard guard(memory_.mutex_);
+  const MutexLock guard(memory_.mutex_);
   memory_.taken_ -= bytes_;
   memory_.of_one_.give_back(client_, bytes_);
 }
@@ -12,7 +12,7 @@ BodyMemory::Part::~Part() {
 Result<void> BodyMemory::Part::grow_to(std::size_t bytes) {
   if (bytes <= bytes_) return {};
   const std::size_t more = bytes - bytes_;
-  const std::lock_guard guard(memory_.mutex_);
+  const MutexLock guard(memory_.mutex_);
   if (memory_.taken_ + more > memory_.most_ || !memory_.of_one_.take(client_, more)) {
     return make_error(ErrorCode::too_many, Subject::request,
                       "the requests under way hold as much in memory as they may; try again in a moment");

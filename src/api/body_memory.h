@@ -7,12 +7,12 @@
 
 #include <cstddef>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "base/shares.h"
+#include "base/per_client_quota.h"
+#include "base/mutex.h"
 
 namespace hansa::api {
 
@@ -40,9 +40,9 @@ class BodyMemory {
 
  private:
   std::size_t most_;
-  std::mutex mutex_;  // guards what follows
+  Mutex mutex_;  // guards what follows
   std::size_t taken_ = 0;
-  Shares of_one_;
+  PerClientQuota of_one_;
 };
 
 // The body of an answer, which counts as `part` says until it was sent.

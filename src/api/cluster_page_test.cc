@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "api/testing/bed.h"
+#include "api/testing/fixture.h"
 #include "api/testing/memory_registry.h"
 
 namespace hansa::api {
@@ -13,9 +13,9 @@ using testing::text_of;
 
 class ClusterPage : public ::testing::Test {
  protected:
-  ClusterPage() { bed.set_routes({}); }
+  ClusterPage() { fixture.set_routes({}); }
   testing::MemoryRegistry registry;
-  testing::Bed bed{registry};
+  testing::Fixture fixture{registry};
 };
 
 TEST_F(ClusterPage, EveryFileIsServedWithItsTypeAndStrictHeaders) {
@@ -30,7 +30,7 @@ TEST_F(ClusterPage, EveryFileIsServedWithItsTypeAndStrictHeaders) {
       {"/cluster/chart.js", "text/javascript; charset=utf-8"},
       {"/cl%75ster/page%2Ejs", "text/javascript; charset=utf-8"}};
   for (const auto& [path, type] : files) {
-    const auto response = bed.get(path);
+    const auto response = fixture.get(path);
     EXPECT_EQ(response.status, 200) << path;
     EXPECT_EQ(header(response, "Content-Type"), type) << path;
     EXPECT_GT(text_of(response).size(), 100U) << path;
@@ -40,18 +40,18 @@ TEST_F(ClusterPage, EveryFileIsServedWithItsTypeAndStrictHeaders) {
     EXPECT_EQ(header(response, "X-Content-Type-Options"), "nosniff");
     EXPECT_EQ(header(response, "Cache-Control"), "no-store");
   }
-  EXPECT_EQ(bed.get("/cluster/nothing.js").status, 404);
-  EXPECT_EQ(bed.send(http::Method::post, "/cluster").status, 405);
+  EXPECT_EQ(fixture.get("/cluster/nothing.js").status, 404);
+  EXPECT_EQ(fixture.send(http::Method::post, "/cluster").status, 405);
 }
 
 TEST_F(ClusterPage, NamesOnlyItsOwnFilesAndHoldsNoInlineScriptOrStyle) {
-  const std::string page = text_of(bed.get("/cluster"));
+  const std::string page = text_of(fixture.get("/cluster"));
   for (const std::string_view attribute : {" src=\"", " href=\""}) {
     for (auto place = page.find(attribute); place != std::string::npos; place = page.find(attribute, place + 1)) {
       const auto begin = place + attribute.size();
       const std::string target = page.substr(begin, page.find('"', begin) - begin);
       if (target == "/v2/_hansa/cluster") continue;
-      EXPECT_EQ(bed.get(target).status, 200) << target;
+      EXPECT_EQ(fixture.get(target).status, 200) << target;
     }
   }
   EXPECT_EQ(page.find("<style"), std::string::npos);
@@ -62,14 +62,14 @@ TEST_F(ClusterPage, NamesOnlyItsOwnFilesAndHoldsNoInlineScriptOrStyle) {
 }
 
 TEST_F(ClusterPage, NeedsALoginWhereTheRegistryDoes) {
-  bed.users.on = true;
-  bed.users.rights->anonymous_all = false;
+  fixture.users.on = true;
+  fixture.users.rights->anonymous_all = false;
   for (const char* path : {"/cluster", "/cluster/page.js"}) {
-    const auto response = bed.get(path);
+    const auto response = fixture.get(path);
     EXPECT_EQ(response.status, 401) << path;
     EXPECT_EQ(header(response, "WWW-Authenticate"), R"(Basic realm="here")");
   }
-  EXPECT_EQ(bed.get("/cluster", {{"Authorization", "bob"}}).status, 200);
+  EXPECT_EQ(fixture.get("/cluster", {{"Authorization", "bob"}}).status, 200);
 }
 
 }  // namespace

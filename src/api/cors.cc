@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "http/text.h"
+#include "http/protocol/text.h"
 
 namespace hansa::api {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "http/message.h"
+#include "http/protocol/message.h"
 
 namespace hansa::api {
 

@@ -14,7 +14,7 @@
 
 #include "auth/access.h"
 #include "base/result.h"
-#include "http/message.h"
+#include "http/protocol/message.h"
 #include "io/task.h"
 #include "oci/name.h"
 

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "base/error.h"
-#include "http/message.h"
+#include "http/protocol/message.h"
 
 namespace hansa::api {
 

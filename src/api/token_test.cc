@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "api/testing/bed.h"
+#include "api/testing/fixture.h"
 #include "api/testing/memory_registry.h"
 
 namespace hansa::api {
@@ -15,25 +15,25 @@ using testing::text_of;
 class TokenTest : public ::testing::Test {
  protected:
   TokenTest() {
-    bed.users.on = true;
-    bed.users.tokens = true;
-    bed.users.rights->anonymous_all = false;
-    bed.users.rights->anonymous_reads = true;
+    fixture.users.on = true;
+    fixture.users.tokens = true;
+    fixture.users.rights->anonymous_all = false;
+    fixture.users.rights->anonymous_reads = true;
     const RouteHandler nothing = [](Call&) -> io::Task<Result<http::Response>> { co_return http::Response{}; };
-    bed.options.external_url = "https://hub.example";
-    bed.set_routes({{http::Method::put, "/v2/{name}/manifests/{reference}", Need::push, nothing}});
+    fixture.options.external_url = "https://hub.example";
+    fixture.set_routes({{http::Method::put, "/v2/{name}/manifests/{reference}", Need::push, nothing}});
   }
   testing::MemoryRegistry registry;
-  testing::Bed bed{registry};
+  testing::Fixture fixture{registry};
 };
 
 TEST_F(TokenTest, IsFetchedWithALoginOrWithout) {
-  const auto response = bed.get("/v2/_hansa/token?service=x&scope=repository:a:pull", {{"Authorization", "alice"}});
+  const auto response = fixture.get("/v2/_hansa/token?service=x&scope=repository:a:pull", {{"Authorization", "alice"}});
   EXPECT_EQ(response.status, 200);
   EXPECT_EQ(header(response, "Cache-Control"), "no-store");
   EXPECT_EQ(text_of(response), R"({"token":"of alice","access_token":"of alice","expires_in":300})");
-  EXPECT_EQ(text_of(bed.get("/v2/_hansa/token")), R"({"token":"of ","access_token":"of ","expires_in":300})");
-  expect_error(bed.get("/v2/_hansa/token", {{"Authorization", "mallory"}}), 401, "UNAUTHORIZED");
+  EXPECT_EQ(text_of(fixture.get("/v2/_hansa/token")), R"({"token":"of ","access_token":"of ","expires_in":300})");
+  expect_error(fixture.get("/v2/_hansa/token", {{"Authorization", "mallory"}}), 401, "UNAUTHORIZED");
 }
 
 TEST_F(TokenTest, TheChallengeSaysWhetherTheTokenOrTheRightIsMissing) {
@@ -41,21 +41,21 @@ TEST_F(TokenTest, TheChallengeSaysWhetherTheTokenOrTheRightIsMissing) {
   const auto refused = [&](const testing::Fields& fields) {
     testing::Fields all = fields;
     all.emplace_back("Host", "127.0.0.1:5000");
-    const auto response = bed.send(http::Method::put, "/v2/a/manifests/v1", all);
+    const auto response = fixture.send(http::Method::put, "/v2/a/manifests/v1", all);
     expect_error(response, 401, "UNAUTHORIZED");
     return header(response, "WWW-Authenticate");
   };
   EXPECT_EQ(refused({}), challenge);
   EXPECT_EQ(refused({{"Authorization", "mallory"}}), challenge + R"(,error="invalid_token")");
-  bed.users.tokens = false;
+  fixture.users.tokens = false;
   EXPECT_EQ(refused({}), R"(Basic realm="here")");
 }
 
 // Some proxies put their own address there, to which a client would send its password.
 TEST_F(TokenTest, TheHostOfARequestIsNoAddressToSendPasswordsTo) {
-  bed.options.external_url = "";
-  bed.set_routes({});
-  const auto response = bed.get("/v2/_hansa/token", {{"Authorization", "mallory"}, {"Host", "127.0.0.1:5000"}});
+  fixture.options.external_url = "";
+  fixture.set_routes({});
+  const auto response = fixture.get("/v2/_hansa/token", {{"Authorization", "mallory"}, {"Host", "127.0.0.1:5000"}});
   EXPECT_EQ(header(response, "WWW-Authenticate"), R"(Basic realm="here")");
 }
 

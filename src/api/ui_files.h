@@ -7,7 +7,7 @@
 namespace hansa::api {
 
 struct UiFile {
-  std::string_view name;  // without a folder
+  std::string_view name;  // without a directory
   std::string_view text;
 };
 

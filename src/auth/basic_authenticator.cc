@@ -61,12 +61,12 @@ void BasicAuthenticator::replace(AuthSettings settings) {
   auto next = std::make_shared<Current>();
   next->settings = std::move(settings);
   next->policy = next->settings.policy ? next->settings.policy : allow_everything();
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   current_ = std::move(next);
 }
 
 BasicAuthenticator::CurrentPtr BasicAuthenticator::current() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return current_;
 }
 
@@ -133,14 +133,14 @@ Result<Access> BasicAuthenticator::without_password(const Current& now, const Cr
 }
 
 bool BasicAuthenticator::begin_check(const std::string& client) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (checks_ >= max_password_checks || !checks_of_one_.take(client)) return false;
   ++checks_;
   return true;
 }
 
 void BasicAuthenticator::end_check(const std::string& client) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   --checks_;
   checks_of_one_.give_back(client);
 }
@@ -151,7 +151,7 @@ io::Task<Result<Access>> BasicAuthenticator::check_password(CurrentPtr now, std:
   std::string proof = proof_of(sent);
   bool right = false;
   {
-    const std::lock_guard lock(now->mutex);
+    const MutexLock lock(now->mutex);
     right = remembers_locked(*now, proof);
   }
   if (!right) {
@@ -178,7 +178,7 @@ io::Task<Result<bool>> BasicAuthenticator::verify(CurrentPtr now, UserPassword s
 
 BasicAuthenticator::Part BasicAuthenticator::join(Current& now, const std::string& proof, const std::string& client,
                                                   const Asker& asker) {
-  const std::lock_guard lock(now.mutex);
+  const MutexLock lock(now.mutex);
   if (remembers_locked(now, proof)) {
     asker.complete(true);  // it was proved since this request looked
     return Part::told;
@@ -204,7 +204,7 @@ void BasicAuthenticator::compute(Current& now, const UserPassword& sent, const s
   const bool right = now.settings.users->verify(sent.user, sent.password, salt);
   std::vector<Asker> askers;
   {
-    const std::lock_guard lock(now.mutex);
+    const MutexLock lock(now.mutex);
     if (right) remember_locked(now, proof);
     askers = std::move(now.checked.extract(proof).mapped());
   }

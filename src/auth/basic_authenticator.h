@@ -12,7 +12,6 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -20,10 +19,11 @@
 #include "auth/basic.h"
 #include "auth/htpasswd.h"
 #include "auth/policy.h"
-#include "base/shares.h"
+#include "base/per_client_quota.h"
 #include "io/clock.h"
 #include "io/random.h"
 #include "io/wait.h"
+#include "base/mutex.h"
 
 namespace hansa::auth {
 
@@ -70,7 +70,7 @@ class BasicAuthenticator final : public Authenticator {
   struct Current {
     AuthSettings settings;
     std::shared_ptr<const AccessPolicy> policy;
-    std::mutex mutex;
+    Mutex mutex;
     std::map<std::string, io::MonotonicTime> remembered;  // HMAC -> until when
     std::map<std::string, std::vector<Asker>> checked;    // HMAC being checked now -> who waits for the outcome
   };
@@ -99,10 +99,10 @@ class BasicAuthenticator final : public Authenticator {
   io::Random& random_;
   std::string key_;        // of the HMAC
   std::string token_key_;  // of the tokens
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   CurrentPtr current_;
   std::size_t checks_ = 0;                            // under mutex_
-  Shares checks_of_one_{max_password_checks_of_one};  // under mutex_
+  PerClientQuota checks_of_one_{max_password_checks_of_one};  // under mutex_
   std::atomic<std::uint64_t> hashes_computed_ = 0;
 };
 

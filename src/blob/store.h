@@ -1,5 +1,5 @@
 // BlobStore: content-addressed bytes on one medium (DESIGN.md 6.1, 6.5; P1, P4). It knows nothing of repositories:
-// existence for a client is decided by the catalogue, never by a file.
+// existence for a client is decided by the catalog, never by a file.
 //
 // Thread rule: every method may be called from any executor's thread. Blocking work goes to the executor's pools.
 #pragma once
@@ -44,7 +44,7 @@ class BlobReader {
   // For sendfile of ranges that verify() passed; -1 where there is none.
   virtual int descriptor() const = 0;
   // Its bytes are still coming from elsewhere, and whoever reads waits for them; what came is right.
-  virtual bool is_growing() const { return false; }
+  virtual bool is_partial() const { return false; }
 };
 
 // An upload's bytes before they have a name. Not thread-safe: one request at a time (registry's sessions see to it).
@@ -93,8 +93,8 @@ struct ScrubReport {
   std::uint64_t checked_bytes = 0;
   std::vector<oci::Digest> corrupt;     // quarantined
   std::vector<oci::Digest> unreadable;  // the disk gives errors for them; they stay where they are
-  std::uint64_t unlisted = 0;           // files and folders of which nothing could be learned
-  // What the catalogue shows and has no file: put away as damaged before, or removed by somebody.
+  std::uint64_t unlisted = 0;           // files and directories of which nothing could be learned
+  // What the catalog shows and has no file: put away as damaged before, or removed by somebody.
   std::uint64_t missing = 0;
   std::vector<oci::Digest> first_missing;  // of those, max_missing_listed at most
 };
@@ -104,7 +104,7 @@ class BlobStore {
   virtual ~BlobStore() = default;
 
   // not_found(blob) if there is no file, or one that the disk gives errors for. What it says is here has a synced
-  // name, and is not being swept: a blob that the catalogue names stays.
+  // name, and is not being swept: a blob that the catalog names stays.
   virtual io::Task<Result<BlobInfo>> stat(oci::Digest digest) = 0;
   virtual io::Task<Result<std::shared_ptr<BlobReader>>> open(oci::Digest digest) = 0;
 
@@ -144,8 +144,8 @@ class BlobStore {
 class BlobMaintenance {
  public:
   virtual ~BlobMaintenance() = default;
-  // Digests greater than `after`, in order, at least `limit` unless there are no more: a page ends with a folder, which
-  // is read whole for it. Files and folders that the disk tells nothing of are passed over, so that they keep no other
+  // Digests greater than `after`, in order, at least `limit` unless there are no more: a page ends with a directory, which
+  // is read whole for it. Files and directories that the disk tells nothing of are passed over, so that they keep no other
   // from being collected; unlisted() counts them since the start.
   virtual io::Task<Result<std::vector<StoredBlob>>> list(std::optional<oci::Digest> after, std::size_t limit) = 0;
   virtual std::uint64_t unlisted() const = 0;

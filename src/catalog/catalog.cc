@@ -44,7 +44,7 @@ Result<bool> is_dead(Snapshot& now, const meta::Commit& commit) {
   return false;
 }
 
-std::string grave_of(std::string_view manifest_key) {
+std::string tombstone_of(std::string_view manifest_key) {
   std::string key("grave");
   key.append(manifest_key.substr(std::string_view("manifest").size()));
   return key;
@@ -231,7 +231,7 @@ Result<meta::CommitOutcome> Catalog::judge(const meta::Commit& commit, Revision 
     HANSA_TRY(const bool mine, wrote(put.key));
     if (mine) return committed;
     if (split_key(put.key).kind != KeyKind::manifest) continue;
-    HANSA_TRY(const bool buried, wrote(grave_of(put.key)));  // committed, then deleted
+    HANSA_TRY(const bool buried, wrote(tombstone_of(put.key)));  // committed, then deleted
     if (buried) return committed;
   }
   written.insert(written.end(), commit.deletes.begin(), commit.deletes.end());
@@ -244,8 +244,8 @@ Result<meta::CommitOutcome> Catalog::judge(const meta::Commit& commit, Revision 
     const KeyKind kind = split_key(compare.key).kind;
     if (mod == 0 && !absence_proves(kind)) continue;
     if (mod == 0 && kind == KeyKind::manifest) {
-      HANSA_TRY(const Revision grave, now.mod_of(grave_of(compare.key)));
-      if (grave > planned_at) continue;
+      HANSA_TRY(const Revision tombstone, now.mod_of(tombstone_of(compare.key)));
+      if (tombstone > planned_at) continue;
     }
     never_was = true;
     break;

@@ -13,10 +13,10 @@
 #include <memory>
 
 #include "base/log.h"
-#include "catalog/plan.h"
-#include "catalog/snapshot.h"
-#include "catalog/speculation.h"
-#include "catalog/view.h"
+#include "catalog/plan/plan.h"
+#include "catalog/query/snapshot.h"
+#include "catalog/plan/speculation.h"
+#include "catalog/view/view.h"
 #include "io/clock.h"
 #include "io/random.h"
 #include "io/task.h"
@@ -56,7 +56,7 @@ class Catalog {
                                                io::Random& random, Logger& log);
   ~Catalog();
 
-  // The newest view; it ends before the catalogue does. Blocks for a short read at most.
+  // The newest view; it ends before the catalog does. Blocks for a short read at most.
   Result<Snapshot> snapshot();
   // A snapshot taken after it shows every commit acknowledged before it began.
   io::Task<Result<meta::Fence>> barrier();

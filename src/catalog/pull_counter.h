@@ -1,5 +1,5 @@
-// PullCounter: told of every manifest that a client pulled; the counts reach the catalogue's records stats/<name> later
-// (catalog/counter_plan.h, upkeep/counters.h). For people, and for retention, which keeps what is pulled.
+// PullCounter: told of every manifest that a client pulled; the counts reach the catalog's records stats/<name> later
+// (catalog/plan/counter_plan.h, maintenance/stats/counters.h). For people, and for retention, which keeps what is pulled.
 //
 // Thread rule: any thread. Cheap enough for the hot path: no I/O, no allocation for a reference that is known already.
 #pragma once

@@ -2,7 +2,7 @@
 // never on an event loop. Thread-safe. Paths are absolute.
 //
 // Durability: File::sync() makes the file's bytes and length durable; a name (created, renamed, linked, removed) is
-// durable only after sync_directory() of its folder. After a failed sync() the file's contents are unknown for good:
+// durable only after sync_directory() of its directory. After a failed sync() the file's contents are unknown for good:
 // a later successful sync() proves nothing, so the caller gives the file up (P1).
 // ENOSPC is ErrorCode::out_of_space, a missing file not_found, an existing one exists, anything else io.
 #pragma once

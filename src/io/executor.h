@@ -20,7 +20,7 @@ enum class Pool : std::uint8_t {
   auth,      // password hashes
   upkeep,    // scrub, sweeps
   names,     // lookups of host names, which may hang for long
-  programs,  // other programs that the node keeps: their start, their end, their folders
+  programs,  // other programs that the node keeps: their start, their end, their directories
 };
 
 using Work = std::move_only_function<void()>;

@@ -11,7 +11,7 @@
 
 #include "io/asio/event_loops.h"
 #include "io/scope.h"
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 #include "sim/ports/world.h"
 
 namespace hansa::io {
@@ -224,7 +224,7 @@ TEST(WaitThreads, CompletionAndCancellationMayRace) {
 
 // A resolver that hangs: the caller's deadline holds, and work of other kinds goes on.
 TEST(Wait, WhoIsCancelledDoesNotWaitForWorkThatIsAbandoned) {
-  sim::RealRig rig;
+  sim::RealHarness harness;
   std::promise<void> release;
   const auto hang = [released = release.get_future().share()]() -> Result<int> {
     released.wait();
@@ -236,7 +236,7 @@ TEST(Wait, WhoIsCancelledDoesNotWaitForWorkThatIsAbandoned) {
     *late = co_await with_deadline(50ms, abandonable(Pool::names, std::move(function)));
     *beside = co_await blocking(Pool::metadata, [] { return 2; });
   };
-  rig.run(both(hang, &slow, &other));
+  harness.run(both(hang, &slow, &other));
   EXPECT_EQ(slow.error().code, ErrorCode::timeout);
   EXPECT_EQ(other, 2);
   release.set_value();

@@ -6,10 +6,10 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "meta/store.h"
+#include "base/mutex.h"
 
 namespace hansa::meta {
 
@@ -23,7 +23,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   Feed(std::size_t limit, std::size_t limit_bytes) : limit_(limit), limit_bytes_(limit_bytes) {}
 
   void publish(ChangeSet changes) {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     for (auto& [id, listener] : listeners_) listener(changes);
     newest_ = changes.revision;
     bytes_ += size_of(changes);
@@ -35,13 +35,13 @@ class Feed : public std::enable_shared_from_this<Feed> {
     }
   }
   void start_at(Revision revision) {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     before_ = newest_ = revision;
   }
   // The store was read anew: listeners hear what that changed, and the history begins after it. Its revision may be
   // lower than the last.
   void restart(const ChangeSet& changes) {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     history_.clear();
     bytes_ = 0;
     before_ = newest_ = changes.revision;
@@ -50,13 +50,13 @@ class Feed : public std::enable_shared_from_this<Feed> {
   }
 
   Revision newest() {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     return newest_;
   }
 
   // range: `from` is outside what is kept.
   Result<std::unique_ptr<Subscription>> follow(Revision from, std::function<void(const ChangeSet&)> listener) {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     if (from < before_ || from > newest_) {
       return make_error(ErrorCode::range, "revision " + std::to_string(from) +
                                               " is outside the history that is kept (" + std::to_string(before_) +
@@ -74,7 +74,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
    public:
     Follower(std::shared_ptr<Feed> feed, std::size_t id) : feed_(std::move(feed)), id_(id) {}
     ~Follower() override {
-      const std::lock_guard guard(feed_->mutex_);
+      const MutexLock guard(feed_->mutex_);
       feed_->listeners_.erase(id_);
     }
 
@@ -92,7 +92,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::size_t limit_;
   std::size_t limit_bytes_;
   std::size_t bytes_ = 0;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::map<std::size_t, std::function<void(const ChangeSet&)>> listeners_;
   std::size_t last_id_ = 0;
   std::deque<ChangeSet> history_;

@@ -8,6 +8,8 @@
 #include <prometheus/registry.h>
 #include <prometheus/text_serializer.h>
 
+#include "base/mutex.h"
+
 namespace hansa::metrics {
 
 void Counter::add(double value) const {
@@ -30,7 +32,7 @@ struct Registry::Impl {
     std::string help;
     std::map<Labels, Summary::Cell> cells;
   };
-  std::mutex mutex;
+  Mutex mutex;
   std::map<std::string, SummaryFamily> summaries;  // by name
   std::vector<std::function<void()>> refreshes;
 };
@@ -64,24 +66,24 @@ Histogram Registry::histogram(const std::string& name, const std::string& help, 
 }
 
 Summary Registry::summary(const std::string& name, const std::string& help, const Labels& labels) {
-  const std::scoped_lock lock(impl_->mutex);
+  const MutexLock lock(impl_->mutex);
   auto& family = impl_->summaries[name];
   family.help = help;
   return Summary(family.cells[labels]);
 }
 
 void Registry::before_scrape(std::function<void()> refresh) {
-  const std::scoped_lock lock(impl_->mutex);
+  const MutexLock lock(impl_->mutex);
   impl_->refreshes.push_back(std::move(refresh));
 }
 
 std::string Registry::render() {
   {
-    const std::scoped_lock lock(impl_->mutex);
+    const MutexLock lock(impl_->mutex);
     for (const auto& refresh : impl_->refreshes) refresh();
   }
   auto families = impl_->registry.Collect();
-  const std::scoped_lock lock(impl_->mutex);
+  const MutexLock lock(impl_->mutex);
   for (const auto& [name, family] : impl_->summaries) {
     prometheus::MetricFamily out;
     out.name = name;

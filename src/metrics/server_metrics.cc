@@ -48,7 +48,7 @@ ServerMetrics::ServerMetrics(const BuildInfo& build)
 Counter ServerMetrics::requests_of(std::size_t method, int status) {
   auto& slot = requests_[method][static_cast<std::size_t>(status)];
   if (const Counter* known = slot.load(std::memory_order_acquire)) return *known;
-  const std::scoped_lock lock(making_);
+  const MutexLock lock(making_);
   if (const Counter* known = slot.load(std::memory_order_acquire)) return *known;
   made_.push_back(std::make_unique<Counter>(
       registry_.counter("zot_http_requests_total", "Answered HTTP requests",

@@ -8,12 +8,12 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "metrics/metrics.h"
+#include "base/mutex.h"
 
 namespace hansa::metrics {
 
@@ -37,10 +37,10 @@ struct MetadataNumbers {
   std::uint64_t size = 0;  // of the store, bytes, now
 };
 
-// What a member lacks of what the catalogue names, and what it fetched from others.
+// What a member lacks of what the catalog names, and what it fetched from others.
 struct CopyNumbers {
   std::uint64_t missing = 0;        // blobs, now
-  std::uint64_t missing_bytes = 0;  // now, as far as the catalogue knows
+  std::uint64_t missing_bytes = 0;  // now, as far as the catalog knows
   std::uint64_t left_out = 0;       // of the missing blobs: those that nobody could give
   std::uint64_t filled = 0;         // blobs fetched in the background, since the start
   std::uint64_t filled_bytes = 0;
@@ -102,7 +102,7 @@ class ServerMetrics {
   std::vector<Histogram> latencies_;  // by method
   // Made at first use, then read without a lock.
   std::array<std::array<std::atomic<const Counter*>, max_status>, methods> requests_{};
-  std::mutex making_;
+  Mutex making_;
   std::vector<std::unique_ptr<Counter>> made_;
   PerRepository<Summary> repository_latency_;
   PerRepository<Counter> downloads_;

@@ -5,7 +5,7 @@
 namespace hansa::node {
 namespace {
 
-constexpr std::string_view unfinished = ".hansa-unfinished";  // behind the folder's name until all is in it
+constexpr std::string_view unfinished = ".hansa-unfinished";  // behind the directory's name until all is in it
 constexpr const char* identity_name = "/disk.json";
 constexpr const char* database_name = "/hansa.db";
 
@@ -21,9 +21,9 @@ Result<void> remove_tree(io::Disk& disk, const std::string& path) {
 }
 
 // The metadata first: all that they name is there still when the bytes are linked, for nothing is collected meanwhile.
-Result<void> begin(const BackupParts& parts, const std::string& folder, const std::string& made) {
-  const auto there = parts.disk.info(folder);
-  if (there) return make_error(ErrorCode::exists, Subject::file, folder + " is there already; name a new folder");
+Result<void> begin(const BackupParts& parts, const std::string& directory, const std::string& made) {
+  const auto there = parts.disk.info(directory);
+  if (there) return make_error(ErrorCode::exists, Subject::file, directory + " is there already; name a new directory");
   if (there.error().code != ErrorCode::not_found) return there.error();
   HANSA_CHECK(remove_tree(parts.disk, made));
   HANSA_CHECK(parts.disk.make_directories(made));
@@ -31,7 +31,7 @@ Result<void> begin(const BackupParts& parts, const std::string& folder, const st
   const auto linked = parts.disk.link(parts.root + identity_name, made + identity_name);
   if (!linked && linked.error().code == ErrorCode::io) {
     return make_error(ErrorCode::unsupported, Subject::file,
-                      folder + " must be on the file system of the data, " + parts.root +
+                      directory + " must be on the file system of the data, " + parts.root +
                           ", for their bytes are linked and not copied (" + linked.error().message +
                           "); copy it elsewhere from there");
   }
@@ -39,44 +39,44 @@ Result<void> begin(const BackupParts& parts, const std::string& folder, const st
   return parts.store->copy_to(made + database_name);
 }
 
-Result<void> end(const BackupParts& parts, const std::string& folder, const std::string& made) {
+Result<void> end(const BackupParts& parts, const std::string& directory, const std::string& made) {
   Identity identity = parts.identity;
   identity.unchecked = true;  // whoever starts on it does so after copying it, or after a disk broke
   identity.measured_ms = 0;
   HANSA_CHECK(write_identity(parts.disk, made, identity));
-  // It replaces the log of a crash, should somebody lay the backup over a folder.
+  // It replaces the log of a crash, should somebody lay the backup over a directory.
   HANSA_TRY(const auto log, parts.disk.open(made + database_name + "-wal", io::OpenMode::create));
   HANSA_CHECK(parts.disk.sync_directory(made));
-  HANSA_CHECK(parts.disk.rename(made, folder));
-  const std::size_t slash = folder.rfind('/');
-  auto synced = parts.disk.sync_directory(slash == 0 ? "/" : folder.substr(0, slash));
-  if (!synced) HANSA_CHECK(parts.disk.rename(folder, made));  // a name that may go again is no backup
+  HANSA_CHECK(parts.disk.rename(made, directory));
+  const std::size_t slash = directory.rfind('/');
+  auto synced = parts.disk.sync_directory(slash == 0 ? "/" : directory.substr(0, slash));
+  if (!synced) HANSA_CHECK(parts.disk.rename(directory, made));  // a name that may go again is no backup
   return synced;
 }
 
-io::Task<Result<std::uint64_t>> fill(const BackupParts& parts, const std::string& folder, const std::string& made) {
-  auto first = [&] { return begin(parts, folder, made); };
+io::Task<Result<std::uint64_t>> fill(const BackupParts& parts, const std::string& directory, const std::string& made) {
+  auto first = [&] { return begin(parts, directory, made); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(first)));
   HANSA_CO_TRY(const std::uint64_t blobs, co_await parts.blobs.link_all(made));
-  auto last = [&] { return end(parts, folder, made); };
+  auto last = [&] { return end(parts, directory, made); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::upkeep, std::move(last)));
   co_return blobs;
 }
 
 }  // namespace
 
-io::Task<Result<std::uint64_t>> back_up(BackupParts parts, std::string folder) {
+io::Task<Result<std::uint64_t>> back_up(BackupParts parts, std::string directory) {
   if (parts.store == nullptr) {
     co_return make_error(ErrorCode::unsupported,
                          "each member of a cluster has all bytes; back up the metadata: hansa cluster backup FILE");
   }
   // Held to the end, so that one backup is made at a time.
   HANSA_CO_TRY(const auto pause, co_await parts.upkeep.pause_collection());
-  const std::string made = folder + std::string(unfinished);
-  auto blobs = co_await fill(parts, folder, made);
+  const std::string made = directory + std::string(unfinished);
+  auto blobs = co_await fill(parts, directory, made);
   if (blobs) co_return blobs;
   if (blobs.error().code == ErrorCode::cancelled) {
-    parts.log.warn("a backup was broken off; the next one into this folder, or you, may remove it", {{"path", made}});
+    parts.log.warn("a backup was broken off; the next one into this directory, or you, may remove it", {{"path", made}});
     co_return blobs;
   }
   auto clean = [&] { return remove_tree(parts.disk, made); };

@@ -21,7 +21,7 @@ std::string path_of(const std::string& root) {
 Error not_understood(const std::string& root, const std::string& why) {
   return make_error(ErrorCode::corrupt, Subject::file,
                     path_of(root) + " cannot be understood (" + why +
-                        "); it says whose data this folder holds. Restore the file from a backup, or choose another "
+                        "); it says whose data this directory holds. Restore the file from a backup, or choose another "
                         "rootDirectory");
 }
 
@@ -102,18 +102,18 @@ Result<Identity> prepare_identity(io::Disk& disk, io::Random& random, const std:
 Error lost_metadata(const std::string& prefix) {
   return make_error(ErrorCode::corrupt, Subject::file,
                     "the metadata store below " + prefix +
-                        " is empty, but disk.json says that this folder was in use. Restore the metadata "
-                        "(hansa cluster restore), or name the right endpoints and prefix; or move the folder away");
+                        " is empty, but disk.json says that this directory was in use. Restore the metadata "
+                        "(hansa cluster restore), or name the right endpoints and prefix; or move the directory away");
 }
 
 Error lost_database(const std::string& root) {
   return make_error(ErrorCode::corrupt, Subject::file,
                     root +
-                        "/hansa.db is missing or empty, but disk.json says that this folder was in use. "
-                        "Restore hansa.db from a backup; or, to begin with an empty registry, move the folder away");
+                        "/hansa.db is missing or empty, but disk.json says that this directory was in use. "
+                        "Restore hansa.db from a backup; or, to begin with an empty registry, move the directory away");
 }
 
-bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record, const catalog::HoldsRecord* mark) {
+bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record, const catalog::ReplicationWatermark* mark) {
   if (mutant(Mutant::restored_disk_trusted)) return mark == nullptr || record.disk == identity.disk;
   const bool later = mark != nullptr && mark->disk == identity.disk && mark->number > identity.marks;
   return !later && record.disk == identity.disk && (record.boot == identity.boot || record.boot == identity.next);

@@ -4,7 +4,7 @@ namespace hansa::node {
 
 io::Task<Result<void>> IdentityFile::write(Identity identity) {
   auto work = [this, &identity, asked = ++asked_]() -> Result<void> {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     if (written_ > asked) return {};  // what was asked for later is there already
     HANSA_CHECK(write_identity(disk_, root_, identity));
     written_ = asked;

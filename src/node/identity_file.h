@@ -4,12 +4,12 @@
 #pragma once
 
 #include <cstdint>
-#include <mutex>
 #include <string>
 #include <utility>
 
 #include "io/wait.h"
 #include "node/identity.h"
+#include "base/mutex.h"
 
 namespace hansa::node {
 
@@ -24,7 +24,7 @@ class IdentityFile {
   io::Disk& disk_;
   const std::string root_;
   std::uint64_t asked_ = 0;  // writes so far
-  std::mutex mutex_;         // one write at a time
+  Mutex mutex_;         // one write at a time
   std::uint64_t written_ = 0;
 };
 

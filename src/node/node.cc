@@ -16,7 +16,7 @@ constexpr io::Duration alive_ttl = std::chrono::seconds(2);
 }  // namespace
 
 Result<void> RealNode::open_root() {
-  HANSA_CHECK(folder_.lock());
+  HANSA_CHECK(directory_.lock());
   HANSA_TRY(auto known, read_identity(ports_.disk, options_.root));
   has_identity_ = known.has_value();
   identity_ = known ? std::move(*known) : make_identity(ports_.random);
@@ -35,7 +35,7 @@ Result<void> RealNode::open_metadata() {
   return {};
 }
 
-// The view is open after it; follow() of the catalogue begins once the store is ready.
+// The view is open after it; follow() of the catalog begins once the store is ready.
 Result<void> RealNode::open_shared() {
   const ClusterOptions& cluster = *options_.cluster;
   ViewExchange::remove_leftovers(ports_.disk, options_.root);
@@ -48,7 +48,7 @@ Result<void> RealNode::open_shared() {
   options.own_thread = options_.own_metadata_thread;
   options.history_bytes = options_.history_bytes;
   options.members = [this] { return members_known_.load(); };
-  view_fetch_ = std::make_unique<ViewFetch>(ports_.disk, ports_.log, *ports_.peers, ports_.directory, identity_.node,
+  view_fetch_ = std::make_unique<ViewFetch>(ports_.disk, ports_.log, *ports_.peers, ports_.peer_directory, identity_.node,
                                             options_.root);
   options.peer_view = [fetch = view_fetch_.get()](std::unique_ptr<meta::sqlite::ReadTransaction> stale) {
     return fetch->fetch(std::move(stale));
@@ -79,8 +79,8 @@ catalog::NodeRecord RealNode::self() const {
   return record;
 }
 
-upkeep::Options RealNode::upkeep_options() const {
-  upkeep::Options options;
+maintenance::Options RealNode::upkeep_options() const {
+  maintenance::Options options;
   options.collect = options_.gc;
   options.grace = options_.gc_delay;
   options.interval = options_.gc_interval;
@@ -92,7 +92,7 @@ upkeep::Options RealNode::upkeep_options() const {
   return options;
 }
 
-// Whether folder and catalogue belong together; sets identity_ to what this start registers.
+// Whether directory and catalog belong together; sets identity_ to what this start registers.
 Result<void> RealNode::recognise() {
   HANSA_TRY(auto view, catalog_->snapshot());
   HANSA_TRY(const auto layout, view.layout());
@@ -100,7 +100,7 @@ Result<void> RealNode::recognise() {
   if (!layout && !identity_.boot.empty()) {
     return shared_ ? lost_metadata(options_.cluster->prefix) : lost_database(options_.root);
   }
-  if (!layout) HANSA_CHECK(folder_.check_new());
+  if (!layout) HANSA_CHECK(directory_.check_new());
   if (layout && !has_identity_ && !shared_) {
     if (layout->record.members.size() != 1) {
       return make_error(ErrorCode::corrupt, Subject::file,
@@ -111,7 +111,7 @@ Result<void> RealNode::recognise() {
   HANSA_TRY(const auto before, view.node(identity_.node));
   HANSA_TRY(const auto mark, view.holds(identity_.node));
   if (before && !is_same_disk(identity_, before->record, mark ? &mark->record : nullptr)) {
-    ports_.log.warn("this folder is not the one that ran last (restored or copied?); its bytes will be checked",
+    ports_.log.warn("this directory is not the one that ran last (restored or copied?); its bytes will be checked",
                     {{"root", options_.root}});
     identity_.disk = ports_.random.hex(16);
     identity_.unchecked = true;
@@ -123,7 +123,7 @@ Result<void> RealNode::recognise() {
 }
 
 io::Task<Result<void>> RealNode::store_identity(std::int64_t measured_ms) {
-  auto look = [this] { return folder_.check(); };
+  auto look = [this] { return directory_.check(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(look)));
   Identity stored = identity_;
   stored.measured_ms = measured_ms;
@@ -137,8 +137,8 @@ io::Task<Result<std::uint64_t>> RealNode::number_mark() {
   co_return identity_.marks;
 }
 
-// Founds the catalogue at the first start; registers this start of this disk (H4). Only then are receipts given.
-io::Task<Result<void>> RealNode::take_part() {
+// Founds the catalog at the first start; registers this start of this disk (H4). Only then are receipts given.
+io::Task<Result<void>> RealNode::register_node() {
   HANSA_CO_CHECK(recognise());
   // What was measured is used once: a crash must not count it again.
   HANSA_CO_CHECK(co_await store_identity(0));
@@ -153,15 +153,15 @@ io::Task<Result<void>> RealNode::take_part() {
 }
 
 io::Task<Result<void>> RealNode::submit_start() {
-  const io::Duration length = upkeep::tick_length(upkeep_options());
+  const io::Duration length = maintenance::tick_length(upkeep_options());
   catalog::Planner found = [id = identity_.node, record = self(), length](const catalog::Planning& planning) {
     return plan_first_start(planning, id, record, length);
   };
   auto founded = co_await catalog_->submit(std::move(found));
   if (!founded && founded.error().code != ErrorCode::exists) co_return founded.error();
-  if (founded) ports_.log.info("a new registry begins in this folder", {{"root", options_.root}});
+  if (founded) ports_.log.info("a new registry begins in this directory", {{"root", options_.root}});
   if (shared_) {
-    HANSA_CO_TRY(side_, ClusterSide::open({.ports = ports_,
+    HANSA_CO_TRY(side_, ClusterRuntime::open({.ports = ports_,
                                            .options = options_,
                                            .store = *shared_,
                                            .catalog = *catalog_,
@@ -169,7 +169,7 @@ io::Task<Result<void>> RealNode::submit_start() {
                                            .number_mark = [this] { return number_mark(); },
                                            .files_believed = [this] { return !check_files_; },
                                            .members_known = members_known_}));
-    co_return co_await side_->take_part(self());
+    co_return co_await side_->register_node(self());
   }
   HANSA_CO_TRY(alive_, co_await store().lease(alive_ttl));
   catalog::Planner start = [id = identity_.node, record = self(),
@@ -197,7 +197,7 @@ Result<void> RealNode::open_blobs() {
   };
   HANSA_TRY(blobs_,
             blob::disk::DiskBlobStore::open(ports_.disk, ports_.clock, ports_.random, ports_.log, std::move(options)));
-  counters_ = std::make_unique<upkeep::Counters>(upkeep::Counters::Ports{.store = store(),
+  counters_ = std::make_unique<maintenance::Counters>(maintenance::Counters::Ports{.store = store(),
                                                                          .catalog = *catalog_,
                                                                          .clock = ports_.clock,
                                                                          .log = ports_.log,
@@ -206,7 +206,7 @@ Result<void> RealNode::open_blobs() {
   registry::RegistryOptions registry_options;
   registry_options.pulls = counters_.get();
   registry_options.secret = secret();
-  registry_options.upload_idle_ticks = registry::idle_ticks_of(upkeep::tick_length(upkeep_options()));
+  registry_options.upload_idle_ticks = registry::idle_ticks_of(maintenance::tick_length(upkeep_options()));
   registry_options.max_uploads = options_.max_uploads;
   registry_options.max_uploads_per_client = options_.max_uploads_per_client;
   registry_options.max_upload_bytes = options_.max_upload_bytes;
@@ -225,7 +225,7 @@ Result<void> RealNode::open_blobs() {
 }
 
 void RealNode::start_upkeep() {
-  upkeep::Ports ports{
+  maintenance::Ports ports{
       .store = store(),
       .catalog = *catalog_,
       .blobs = *blobs_,
@@ -233,9 +233,9 @@ void RealNode::start_upkeep() {
       .clock = ports_.clock,
       .log = ports_.log,
       .expire_uploads = [registry = registry_.get()] { return registry->expire_uploads(); },
-      .may_sweep = [this] { return folder_.in_place() && (shared_ == nullptr || shared_->health().alarm.empty()); }};
+      .may_sweep = [this] { return directory_.in_place() && (shared_ == nullptr || shared_->health().alarm.empty()); }};
   if (side_) side_->help(ports);
-  upkeep_ = std::make_unique<upkeep::Upkeep>(std::move(ports), upkeep_options());
+  upkeep_ = std::make_unique<maintenance::Maintenance>(std::move(ports), upkeep_options());
   upkeep_->run(scope_);
   counters_->run(scope_);
   if (side_) side_->run(scope_);
@@ -254,7 +254,7 @@ io::Task<void> RealNode::check_files() {
     auto report = co_await upkeep_->scrub(nullptr, rate);
     if (report && report->unlisted == 0) {
       ports_.log.info(
-          "checked the bytes of this folder",
+          "checked the bytes of this directory",
           {{"blobs", report->checked}, {"corrupt", report->corrupt.size()}, {"unreadable", report->unreadable.size()}});
       identity_.unchecked = false;
       blobs_->believe_all();
@@ -264,8 +264,8 @@ io::Task<void> RealNode::check_files() {
       co_return;
     }
     if (!report && report.error().code == ErrorCode::cancelled) co_return;
-    ports_.log.warn("the bytes of this folder were not all checked; this is tried again",
-                    {{"error", report ? "the disk gives errors for some of its folders" : report.error().message}});
+    ports_.log.warn("the bytes of this directory were not all checked; this is tried again",
+                    {{"error", report ? "the disk gives errors for some of its directories" : report.error().message}});
     auto slept = co_await io::sleep_for(report ? long_pause : pause);
     if (!slept) co_return;
   }
@@ -273,26 +273,26 @@ io::Task<void> RealNode::check_files() {
 
 io::Task<Result<void>> RealNode::open() {
   auto open_files = [this]() -> Result<void> {
-    folder_.use_reserve();
+    directory_.use_reserve();
     HANSA_CHECK(open_root());
     return open_metadata();
   };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
   HANSA_CO_CHECK(co_await await_metadata());
-  HANSA_CO_CHECK(co_await take_part());
+  HANSA_CO_CHECK(co_await register_node());
   auto open_stores = [this] { return open_blobs(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
   start_upkeep();
   if (check_files_) scope_.spawn("check", check_files());
-  if (options_.reserve > 0 || options_.displaced) scope_.spawn("folder", folder_.watch());
+  if (options_.reserve > 0 || options_.displaced) scope_.spawn("folder", directory_.watch());
   ready_ = true;
   co_return Result<void>{};
 }
 
 io::Task<void> RealNode::stop() {
   ready_ = false;
-  // A clean stop writes and removes files by their paths. Where the folder is not in its place, the server ends here.
-  auto look = [this] { return folder_.in_place(); };
+  // A clean stop writes and removes files by their paths. Where the directory is not in its place, the server ends here.
+  auto look = [this] { return directory_.in_place(); };
   co_await io::blocking(io::Pool::metadata, std::move(look));
   if (side_) side_->end();
   co_await scope_.close();
@@ -301,7 +301,7 @@ io::Task<void> RealNode::stop() {
     if (!kept) ports_.log.warn("uploads without bytes must be begun anew", {{"error", kept.error().message}});
   }
   if (counters_) {
-    auto put = co_await io::with_deadline(upkeep::last_flush_limit, counters_->last_flush());
+    auto put = co_await io::with_deadline(maintenance::last_flush_limit, counters_->last_flush());
     if (!put) ports_.log.info("the last counted pulls are lost", {{"error", put.error().message}});
   }
   if (upkeep_) {
@@ -321,17 +321,17 @@ io::Task<void> RealNode::stop() {
     if (!single_) return;
     single_->close();
     single_.reset();
-    folder_.leave_empty_log();
+    directory_.leave_empty_log();
   };
   co_await io::blocking(io::Pool::metadata, std::move(close));
   if (shared_) co_await shared_->close();
   shared_.reset();
-  folder_.unlock();
+  directory_.unlock();
 }
 
-io::Task<Result<std::uint64_t>> RealNode::back_up(std::string folder) {
+io::Task<Result<std::uint64_t>> RealNode::back_up(std::string directory) {
   BackupParts parts{ports_.disk, ports_.log, options_.root, identity_, single_.get(), *blobs_, *upkeep_};
-  co_return co_await node::back_up(parts, std::move(folder));
+  co_return co_await node::back_up(parts, std::move(directory));
 }
 
 io::Task<Result<std::string>> RealNode::cluster_operation(std::string verb, std::string id) {

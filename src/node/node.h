@@ -1,4 +1,4 @@
-// Node: one registry node assembled from given ports. Owns the stores, the catalogue, the use cases and the upkeep
+// Node: one registry node assembled from given ports. Owns the stores, the catalog, the use cases and the upkeep
 // tasks, and their order of start and stop. The server and the simulator run the same Node (nothing here is global, so
 // several live in one process).
 //
@@ -9,7 +9,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,11 +16,11 @@
 
 #include "base/log.h"
 #include "base/result.h"
-#include "base/shares.h"
+#include "base/per_client_quota.h"
 #include "blob/store.h"
 #include "catalog/catalog.h"
-#include "cluster/holder.h"
-#include "cluster/route.h"
+#include "cluster/replication/replicator.h"
+#include "cluster/routing/route.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/executor.h"
@@ -32,8 +31,9 @@
 #include "meta/etcd/store.h"
 #include "meta/feed.h"
 #include "registry/registry.h"
-#include "upkeep/retention.h"
-#include "upkeep/upkeep.h"
+#include "maintenance/retention/retention.h"
+#include "maintenance/maintenance.h"
+#include "base/mutex.h"
 
 namespace hansa::node {
 
@@ -43,20 +43,20 @@ class PeerDirectory {
  public:
   using Find = std::function<std::optional<std::string>(const io::NodeId&)>;
   void set(Find find) {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     find_ = std::move(find);
   }
   bool is_set() const {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     return find_ != nullptr;
   }
   std::optional<std::string> find(const io::NodeId& id) const {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     return find_ ? find_(id) : std::nullopt;
   }
 
  private:
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   Find find_;
 };
 
@@ -70,7 +70,7 @@ struct Ports {
   const io::Traffic* traffic = nullptr;  // what the listeners count; null: nobody counts
   // Of a member of a cluster only.
   io::PeerNetwork* peers = nullptr;
-  PeerDirectory* directory = nullptr;  // null: the network knows by itself
+  PeerDirectory* peer_directory = nullptr;  // null: the network knows by itself
   meta::etcd::ChannelFactory channels = nullptr;
 };
 
@@ -111,7 +111,7 @@ struct Options {
   io::Duration gc_interval = std::chrono::hours(1);  // one cycle
   io::Duration verify_every = std::chrono::hours(24);
   io::Duration untagged_grace{};  // of manifests that nothing holds; 0: as gc_delay
-  upkeep::Retention retention = {};
+  maintenance::Retention retention = {};
   io::Duration scrub_interval{};                                                 // 0: no periodic scrub
   std::size_t max_uploads = registry::default_uploads;                           // open sessions
   std::size_t max_uploads_per_client = share_of_one(registry::default_uploads);  // of a user or an address; 0: no limit
@@ -123,7 +123,7 @@ struct Options {
   bool own_metadata_thread = true;                          // false in the simulator
   std::function<void()> on_metadata_thread;                 // of a single node: called there first; may be empty
   std::uint64_t reserve = 0;  // bytes of the disk that are kept for a start (node/reserve.h); 0: none
-  // Another folder lies in the place of `root`: what is done by path would harm it. The server ends the process here,
+  // Another directory lies in the place of `root`: what is done by path would harm it. The server ends the process here,
   // without a clean stop. Called on a pool's thread, perhaps several times. Null: nothing but sweeps stop.
   std::function<void()> displaced = nullptr;
   std::optional<ClusterOptions> cluster;
@@ -149,7 +149,7 @@ struct Status {
   std::uint64_t members = 1;                        // that are not gone, this one included
   std::uint64_t members_alive = 1;
   std::uint64_t redirects = 0;      // of clients to other members since the start
-  cluster::HolderProgress repair;   // of a member of a cluster
+  cluster::ReplicationProgress repair;   // of a member of a cluster
   std::uint64_t fetched_blobs = 0;  // from other members since the start
   std::uint64_t fetched_bytes = 0;
 };
@@ -161,7 +161,7 @@ class Node {
   // member of a cluster waits for the metadata store as long as it takes; cancel the task to give up.
   static io::Task<Result<std::unique_ptr<Node>>> start(Ports ports, Options options);
   // This node stops soon: the other members send nobody here any more. Everything is still answered.
-  virtual void stand_aside() = 0;
+  virtual void begin_shutdown() = 0;
   // Ends upkeep, closes the stores. No call of the registry may be under way.
   virtual io::Task<void> stop() = 0;
 
@@ -174,22 +174,22 @@ class Node {
   // at a time: conflict if one is running.
   virtual io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
                                                     std::uint64_t rate) = 0;
-  // The data of now in a new folder on the same file system (node/backup.h); how many blobs. A member of a cluster: no.
-  virtual io::Task<Result<std::uint64_t>> back_up(std::string folder) = 0;
-  // The members as JSON (cluster/status.h); a single node is its only member.
+  // The data of now in a new directory on the same file system (node/backup.h); how many blobs. A member of a cluster: no.
+  virtual io::Task<Result<std::uint64_t>> back_up(std::string directory) = 0;
+  // The members as JSON (cluster/status/status.h); a single node is its only member.
   virtual io::Task<Result<std::string>> cluster_status() = 0;
-  // The store and the catalogue, for what the server keeps beside the node (voters). Valid until stop().
+  // The store and the catalog, for what the server keeps beside the node (voters). Valid until stop().
   virtual meta::MetadataStore& metadata() = 0;
-  virtual catalog::Catalog& catalogue() = 0;
+  virtual catalog::Catalog& catalog() = 0;
   // Where the metadata store of a cluster is now (etcd::Store::set_endpoints). A single node has none.
   virtual void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) = 0;
   // "drain ID", "undrain ID", "forget ID", "may-stop [ID]", "clear-alarm": a sentence for the operator.
   virtual io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) = 0;
   // One collection cycle now, in addition to the periodic ones.
   virtual io::Task<Result<void>> collect() = 0;
-  // What such a cycle would begin with, and the undo of those before: upkeep/upkeep.h.
+  // What such a cycle would begin with, and the undo of those before: maintenance/maintenance.h.
   virtual io::Task<Result<void>> collect_dry(std::function<void(const std::string&)> tell) = 0;
-  virtual io::Task<Result<upkeep::PutBack>> undo_collection(std::optional<oci::RepositoryName> only,
+  virtual io::Task<Result<maintenance::PutBack>> undo_collection(std::optional<oci::RepositoryName> only,
                                                             std::function<void(const std::string&)> tell) = 0;
 };
 

@@ -1,5 +1,5 @@
 // What a node says of itself.
-#include "cluster/status.h"
+#include "cluster/status/status.h"
 #include "node/real_node.h"
 
 namespace hansa::node {

@@ -8,15 +8,15 @@
 #include "catalog/catalog.h"
 #include "io/scope.h"
 #include "meta/sqlite/store.h"
-#include "node/cluster_side.h"
-#include "node/data_folder.h"
+#include "node/cluster_runtime.h"
+#include "node/data_directory.h"
 #include "node/identity_file.h"
 #include "node/node.h"
 #include "node/traffic_watch.h"
 #include "node/view_fetch.h"
 #include "registry/service.h"
-#include "upkeep/counters.h"
-#include "upkeep/upkeep.h"
+#include "maintenance/stats/counters.h"
+#include "maintenance/maintenance.h"
 
 namespace hansa::node {
 
@@ -25,14 +25,14 @@ class RealNode final : public Node {
   RealNode(Ports ports, Options options)
       : ports_(ports),
         options_(std::move(options)),
-        folder_(ports.disk, ports.log,
+        directory_(ports.disk, ports.log,
                 {.root = options_.root, .reserve = options_.reserve, .displaced = options_.displaced}),
         identity_file_(ports.disk, options_.root),
         scope_(ports.executor) {}
 
   io::Task<Result<void>> open();
-  void stand_aside() override {
-    if (side_) side_->stand_aside();
+  void begin_shutdown() override {
+    if (side_) side_->begin_shutdown();
   }
   io::Task<void> stop() override;
   registry::Registry& registry() override { return *registry_; }
@@ -47,14 +47,14 @@ class RealNode final : public Node {
   io::Task<Result<void>> collect_dry(std::function<void(const std::string&)> tell) override {
     return upkeep_->dry_run(std::move(tell));
   }
-  io::Task<Result<upkeep::PutBack>> undo_collection(std::optional<oci::RepositoryName> only,
+  io::Task<Result<maintenance::PutBack>> undo_collection(std::optional<oci::RepositoryName> only,
                                                     std::function<void(const std::string&)> tell) override {
     return upkeep_->undo(std::move(only), std::move(tell));
   }
-  io::Task<Result<std::uint64_t>> back_up(std::string folder) override;
+  io::Task<Result<std::uint64_t>> back_up(std::string directory) override;
   io::Task<Result<std::string>> cluster_status() override;
   meta::MetadataStore& metadata() override { return store(); }
-  catalog::Catalog& catalogue() override { return *catalog_; }
+  catalog::Catalog& catalog() override { return *catalog_; }
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
     if (shared_) shared_->set_endpoints(std::move(endpoints));
   }
@@ -70,17 +70,17 @@ class RealNode final : public Node {
   io::Task<Result<void>> store_identity(std::int64_t measured_ms);
   io::Task<Result<std::uint64_t>> number_mark();
   io::Task<void> check_files();
-  io::Task<Result<void>> take_part();
+  io::Task<Result<void>> register_node();
   io::Task<Result<void>> submit_start();
   Result<void> open_blobs();
   void start_upkeep();
   catalog::NodeRecord self() const;
-  upkeep::Options upkeep_options() const;
+  maintenance::Options upkeep_options() const;
 
   Ports ports_;
   Options options_;
   // In the order of their making; destroyed in the reverse one.
-  DataFolder folder_;
+  DataDirectory directory_;
   Identity identity_;
   IdentityFile identity_file_;
   bool has_identity_ = false;  // read from the disk, not made now
@@ -91,16 +91,16 @@ class RealNode final : public Node {
   std::unique_ptr<meta::etcd::Store> shared_;  // of a member of a cluster
   std::unique_ptr<catalog::Catalog> catalog_;
   std::unique_ptr<meta::Lease> alive_;  // of a single node
-  std::unique_ptr<ClusterSide> side_;   // of a member of a cluster
+  std::unique_ptr<ClusterRuntime> side_;   // of a member of a cluster
   std::atomic<std::uint64_t> corrupt_ = 0;
   std::unique_ptr<blob::disk::DiskBlobStore> blobs_;
-  std::unique_ptr<upkeep::Counters> counters_;
+  std::unique_ptr<maintenance::Counters> counters_;
   std::unique_ptr<registry::RegistryService> registry_;
-  std::unique_ptr<upkeep::Upkeep> upkeep_;
+  std::unique_ptr<maintenance::Maintenance> upkeep_;
   std::unique_ptr<TrafficWatch> traffic_;  // of a single node; null: nobody counts
   io::TaskScope scope_;
   std::atomic<bool> ready_ = false;
-  std::atomic<bool> check_files_ = false;  // a disk that the catalogue did not know: its files are to be hashed
+  std::atomic<bool> check_files_ = false;  // a disk that the catalog did not know: its files are to be hashed
 };
 
 }  // namespace hansa::node

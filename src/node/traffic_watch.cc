@@ -5,7 +5,7 @@
 namespace hansa::node {
 
 std::vector<cluster::History::Member> TrafficWatch::show() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return history_.show(clock_.monotonic());
 }
 
@@ -13,7 +13,7 @@ void TrafficWatch::look() {
   std::vector<cluster::History::Said> said;
   if (others_) said = others_();
   said.push_back({.id = self_.id, .boot = self_.boot, .sent = traffic_.sent(), .received = traffic_.received()});
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   history_.look(said, clock_.monotonic());
 }
 

@@ -1,15 +1,15 @@
-// TrafficWatch: keeps the history of what the members move (cluster/history.h) on this node: looks once a second, at
+// TrafficWatch: keeps the history of what the members move (cluster/status/traffic_history.h) on this node: looks once a second, at
 // this node's own counters and at the signs of life of the others. Thread-safe; the loop runs in the node's scope.
 #pragma once
 
 #include <functional>
-#include <mutex>
 #include <vector>
 
-#include "cluster/history.h"
+#include "cluster/status/traffic_history.h"
 #include "io/clock.h"
 #include "io/scope.h"
 #include "io/traffic.h"
+#include "base/mutex.h"
 
 namespace hansa::node {
 
@@ -38,7 +38,7 @@ class TrafficWatch {
   const io::Traffic& traffic_;
   const Self self_;
   const Others others_;
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   cluster::History history_;  // under mutex_
 };
 

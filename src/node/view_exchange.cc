@@ -133,17 +133,17 @@ bool is_to_load(const std::string& self, const meta::etcd::ViewSums& mine,
 }
 
 std::string ViewWalk::after() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return after_;
 }
 
 bool ViewWalk::differed() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return differed_;
 }
 
 void ViewWalk::compared(const std::string& after, const std::string& last, bool differs) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   differed_ = differs;
   if (differs) {
     after_ = after;
@@ -153,27 +153,27 @@ void ViewWalk::compared(const std::string& after, const std::string& last, bool 
 }
 
 void ViewWalk::differs_behind(const std::string& after) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (!differed_) after_ = after;
 }
 
-void ViewExchange::remove_leftovers(io::Disk& disk, const std::string& folder) {
-  const auto entries = disk.list(folder);
+void ViewExchange::remove_leftovers(io::Disk& disk, const std::string& directory) {
+  const auto entries = disk.list(directory);
   if (!entries) return;
   for (const auto& entry : *entries) {
-    if (entry.name.starts_with(copy_prefix)) static_cast<void>(disk.remove(folder + "/" + entry.name).has_value());
+    if (entry.name.starts_with(copy_prefix)) static_cast<void>(disk.remove(directory + "/" + entry.name).has_value());
   }
 }
 
 ViewExchange::ViewExchange(io::Disk& disk, io::Random& random, Logger& log, io::PeerNetwork& peers,
-                           const cluster::Membership& members, meta::etcd::Store& store, std::string folder)
+                           const cluster::Membership& members, meta::etcd::Store& store, std::string directory)
     : disk_(disk),
       random_(random),
       log_(log),
       peers_(peers),
       members_(members),
       store_(store),
-      folder_(std::move(folder)) {}
+      directory_(std::move(directory)) {}
 
 void ViewExchange::serve(cluster::PeerDispatch& dispatch) {
   dispatch.on("view.copy", [this](io::NodeId, io::PeerRequest) { return answer_copy(); });
@@ -185,7 +185,7 @@ io::Task<Result<io::PeerResponse>> ViewExchange::answer_copy() {
     --copies_;
     co_return make_error(ErrorCode::too_many, "this member gives its view to others already; ask another");
   }
-  const std::string path = folder_ + "/" + std::string(copy_prefix) + random_.hex(copy_name_bytes) + ".db";
+  const std::string path = directory_ + "/" + std::string(copy_prefix) + random_.hex(copy_name_bytes) + ".db";
   auto copy = [this, &path]() -> Result<std::unique_ptr<io::File>> {
     Result<std::unique_ptr<io::File>> file = make_error(ErrorCode::internal, "not copied");
     const auto copied = store_.copy_view(path);

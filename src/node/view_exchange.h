@@ -13,15 +13,15 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "base/log.h"
-#include "cluster/membership.h"
+#include "cluster/membership/membership.h"
 #include "cluster/peer_dispatch.h"
 #include "io/disk.h"
 #include "io/random.h"
 #include "meta/etcd/store.h"
+#include "base/mutex.h"
 
 namespace hansa::node {
 
@@ -43,7 +43,7 @@ class ViewWalk {
   void differs_behind(const std::string& after);
 
  private:
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::string after_;
   bool differed_ = false;
 };
@@ -51,13 +51,13 @@ class ViewWalk {
 class ViewExchange {
  public:
   ViewExchange(io::Disk& disk, io::Random& random, Logger& log, io::PeerNetwork& peers,
-               const cluster::Membership& members, meta::etcd::Store& store, std::string folder);
+               const cluster::Membership& members, meta::etcd::Store& store, std::string directory);
 
   void serve(cluster::PeerDispatch& dispatch);
   // Compares with the peers for as long as the task lives.
   io::Task<void> compare_loop();
   // Copies that an earlier process left. Blocks; before the node serves.
-  static void remove_leftovers(io::Disk& disk, const std::string& folder);
+  static void remove_leftovers(io::Disk& disk, const std::string& directory);
   // Differences found since the start.
   std::uint64_t differences() const { return differences_; }
 
@@ -73,7 +73,7 @@ class ViewExchange {
   io::PeerNetwork& peers_;
   const cluster::Membership& members_;
   meta::etcd::Store& store_;
-  std::string folder_;
+  std::string directory_;
   std::atomic<std::size_t> copies_ = 0;
   std::atomic<std::uint64_t> differences_ = 0;
   ViewWalk walk_;

@@ -2,7 +2,7 @@
 
 #include <map>
 
-#include "catalog/snapshot.h"
+#include "catalog/query/snapshot.h"
 #include "io/wait.h"
 #include "meta/sqlite/replica.h"
 
@@ -17,14 +17,14 @@ Error nobody() {
 
 }  // namespace
 
-ViewFetch::ViewFetch(io::Disk& disk, Logger& log, io::PeerNetwork& peers, PeerDirectory* directory, std::string self,
-                     std::string folder)
+ViewFetch::ViewFetch(io::Disk& disk, Logger& log, io::PeerNetwork& peers, PeerDirectory* peer_directory, std::string self,
+                     std::string directory)
     : disk_(disk),
       log_(log),
       peers_(peers),
-      directory_(directory),
+      peer_directory_(peer_directory),
       self_(std::move(self)),
-      folder_(std::move(folder)) {}
+      directory_(std::move(directory)) {}
 
 Result<std::vector<ViewFetch::Peer>> ViewFetch::peers_of(std::unique_ptr<meta::sqlite::ReadTransaction> stale) const {
   catalog::DecodeCaches decoded;
@@ -40,12 +40,12 @@ Result<std::vector<ViewFetch::Peer>> ViewFetch::peers_of(std::unique_ptr<meta::s
 
 // At a start nobody has told the network yet where the members are.
 void ViewFetch::make_reachable(const std::vector<Peer>& peers) {
-  if (directory_ == nullptr || directory_->is_set()) return;
+  if (peer_directory_ == nullptr || peer_directory_->is_set()) return;
   std::map<io::NodeId, std::string> addresses;
   for (const auto& peer : peers) {
     if (!peer.address.empty()) addresses.emplace(peer.id, peer.address);
   }
-  directory_->set([addresses = std::move(addresses)](const io::NodeId& id) -> std::optional<std::string> {
+  peer_directory_->set([addresses = std::move(addresses)](const io::NodeId& id) -> std::optional<std::string> {
     const auto known = addresses.find(id);
     return known == addresses.end() ? std::nullopt : std::optional(known->second);
   });
@@ -54,7 +54,7 @@ void ViewFetch::make_reachable(const std::vector<Peer>& peers) {
 io::Task<Result<std::string>> ViewFetch::fetch(std::unique_ptr<meta::sqlite::ReadTransaction> stale) {
   HANSA_CO_TRY(const auto peers, peers_of(std::move(stale)));
   make_reachable(peers);
-  const std::string path = folder_ + "/" + std::string(fetched_view_name);
+  const std::string path = directory_ + "/" + std::string(fetched_view_name);
   for (const auto& peer : peers) {
     auto copied = co_await copy_from(peer.id, path);
     if (copied) {

@@ -24,9 +24,9 @@ inline constexpr std::string_view fetched_view_name = "view-fetched.db";
 
 class ViewFetch {
  public:
-  // `directory` may be null: the network knows by itself. `folder` takes the file.
-  ViewFetch(io::Disk& disk, Logger& log, io::PeerNetwork& peers, PeerDirectory* directory, std::string self,
-            std::string folder);
+  // `peer_directory` may be null: the network knows by itself. `directory` takes the file.
+  ViewFetch(io::Disk& disk, Logger& log, io::PeerNetwork& peers, PeerDirectory* peer_directory, std::string self,
+            std::string directory);
 
   // The path of a copy, which the caller removes. not_found: no member gave one.
   io::Task<Result<std::string>> fetch(std::unique_ptr<meta::sqlite::ReadTransaction> stale);
@@ -43,9 +43,9 @@ class ViewFetch {
   io::Disk& disk_;
   Logger& log_;
   io::PeerNetwork& peers_;
-  PeerDirectory* directory_;
+  PeerDirectory* peer_directory_;
   const std::string self_;
-  const std::string folder_;
+  const std::string directory_;
 };
 
 }  // namespace hansa::node

@@ -65,7 +65,7 @@ io::Task<Result<io::PeerResponse>> HttpPeers::call(io::NodeId to, io::PeerReques
               .nonce = random_.hex(nonce_bytes),
               .body = request.body != nullptr};
     {
-      const std::scoped_lock lock(lock_);
+      const MutexLock lock(lock_);
       call.boot = boots_[to];
     }
     HANSA_CO_TRY(auto response, co_await ask(call, *address, request));
@@ -81,7 +81,7 @@ io::Task<Result<io::PeerResponse>> HttpPeers::call(io::NodeId to, io::PeerReques
                            "the member " + to.value() + " got the request, but its answer is lost");
     }
     if (answer->status != challenge) co_return read_error(answer->text);
-    const std::scoped_lock lock(lock_);
+    const MutexLock lock(lock_);
     boots_[to] = std::move(answer->text);
   }
   co_return make_error(ErrorCode::unavailable,

@@ -17,23 +17,23 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 
-#include "http/client.h"
-#include "http/server.h"
+#include "http/client/client.h"
+#include "http/server/server.h"
 #include "io/peer_network.h"
 #include "io/random.h"
 #include "peer/protocol.h"
 #include "peer/replay_guard.h"
+#include "base/mutex.h"
 
 namespace hansa::peer {
 
 inline constexpr std::size_t max_join_bytes = 64 * 1024;  // a join's request and its answer
 
 struct PeerTls {
-  std::string ca;  // PEM files, see pki/cluster_folder.h
+  std::string ca;  // PEM files, see pki/cluster_directory.h
   std::string certificate;
   std::string key;
 };
@@ -83,7 +83,7 @@ class HttpPeers final : public io::PeerNetwork {
   const Resolver resolver_;
   std::unique_ptr<http::Client> client_;
   ReplayGuard guard_;
-  std::mutex lock_;
+  Mutex lock_;
   std::map<io::NodeId, std::string> boots_;  // under lock_; as last told
   std::shared_ptr<const Handler> handler_;   // under lock_
 };

@@ -2,47 +2,47 @@
 
 #include <gtest/gtest.h>
 
-#include "http/test_client.h"
+#include "http/testing/socket_client.h"
 #include "io/scope.h"
-#include "peer/bed_test.h"
+#include "peer/testing/fixture.h"
 
 namespace hansa::peer {
 namespace {
 
 using namespace std::chrono_literals;
 
-Called ask(HttpBed& bed, HttpPeers& from, const std::string& verb = "echo", const std::string& to = "two") {
+Called ask(HttpFixture& fixture, HttpPeers& from, const std::string& verb = "echo", const std::string& to = "two") {
   Called called;
-  bed.run(call_peer(&from, to, {verb, "{}", nullptr}, 20s, &called));
+  fixture.run(call_peer(&from, to, {verb, "{}", nullptr}, 20s, &called));
   return called;
 }
 
 TEST(HttpPeers, AnotherSecretIsRefusedAndTheHandlerNotAsked) {
-  HttpBed bed;
+  HttpFixture fixture;
   std::atomic<int> served = 0;
-  bed.two().serve([&](io::NodeId, io::PeerRequest) -> io::Task<Result<io::PeerResponse>> {
+  fixture.two().serve([&](io::NodeId, io::PeerRequest) -> io::Task<Result<io::PeerResponse>> {
     ++served;
     co_return io::PeerResponse{};
   });
-  const auto stranger = bed.member("one", "another");
-  EXPECT_EQ(ask(bed, *stranger).code, ErrorCode::unauthenticated);
+  const auto stranger = fixture.member("one", "another");
+  EXPECT_EQ(ask(fixture, *stranger).code, ErrorCode::unauthenticated);
   EXPECT_EQ(served, 0);
 }
 
 TEST(HttpPeers, AMemberAtAnOldAddressIsUnavailable) {
-  HttpBed bed;
-  bed.two().serve(answer_verbs);
-  const Called called = ask(bed, bed.one(), "echo", "four");
+  HttpFixture fixture;
+  fixture.two().serve(answer_verbs);
+  const Called called = ask(fixture, fixture.one(), "echo", "four");
   EXPECT_EQ(called.code, ErrorCode::unavailable);
   EXPECT_NE(called.message.find("this is two"), std::string::npos) << called.message;
 }
 
 TEST(HttpPeers, AVerbThatTheHandlerDoesNotKnowIsUnsupported) {
-  HttpBed bed;
-  EXPECT_EQ(ask(bed, bed.one()).code, ErrorCode::unavailable) << "it does not serve yet";
-  bed.two().serve(answer_verbs);
-  EXPECT_EQ(ask(bed, bed.one(), "nonsense").code, ErrorCode::unsupported);
-  EXPECT_EQ(ask(bed, bed.one(), "No Verb").code, ErrorCode::invalid);
+  HttpFixture fixture;
+  EXPECT_EQ(ask(fixture, fixture.one()).code, ErrorCode::unavailable) << "it does not serve yet";
+  fixture.two().serve(answer_verbs);
+  EXPECT_EQ(ask(fixture, fixture.one(), "nonsense").code, ErrorCode::unsupported);
+  EXPECT_EQ(ask(fixture, fixture.one(), "No Verb").code, ErrorCode::invalid);
 }
 
 // The words of a request by `call`, as they go over the wire.
@@ -54,9 +54,9 @@ std::string wire(const Call& call, const std::string& secret) {
 }
 
 TEST(HttpPeers, ARequestSeenBeforeIsNotServedAgain) {
-  HttpBed bed;
-  bed.two().serve(answer_verbs);
-  http::test::Client client(bed.port());
+  HttpFixture fixture;
+  fixture.two().serve(answer_verbs);
+  http::test::Client client(fixture.port());
   Call call{.verb = "echo", .arguments = "{}", .from = "one", .to = "two", .boot = "", .nonce = std::string(32, 'a')};
   const auto challenged = client.ask(wire(call, "secret"));
   EXPECT_EQ(challenged.status, challenge);
@@ -70,9 +70,9 @@ TEST(HttpPeers, ARequestSeenBeforeIsNotServedAgain) {
 }
 
 TEST(HttpPeers, AFullMemoryBeginsANewEpochAndLosesNoCall) {
-  HttpBed bed(std::nullopt, 3);
-  bed.two().serve(answer_verbs);
-  for (int i = 0; i < 20; ++i) EXPECT_EQ(ask(bed, bed.one()).result, "one {}");
+  HttpFixture fixture(std::nullopt, 3);
+  fixture.two().serve(answer_verbs);
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(ask(fixture, fixture.one()).result, "one {}");
 }
 
 io::Task<void> many(HttpPeers* peers, io::Executor* executor, int* right) {
@@ -91,10 +91,10 @@ io::Task<void> many(HttpPeers* peers, io::Executor* executor, int* right) {
 }
 
 TEST(HttpPeers, AHundredCallsAtOnceGetTheirOwnAnswers) {
-  TlsBed bed;
-  bed.two().serve(answer_verbs);
+  TlsFixture fixture;
+  fixture.two().serve(answer_verbs);
   int right = 0;
-  bed.run(many(&bed.one(), &bed.loops().executor(0), &right));
+  fixture.run(many(&fixture.one(), &fixture.loops().executor(0), &right));
   EXPECT_EQ(right, 100);
 }
 
@@ -105,18 +105,18 @@ io::Task<void> join(http::Client* client, std::string address, std::string ca, s
 }
 
 TEST(HttpPeers, AMachineJoinsThatKnowsOnlyTheAuthoritysFingerprint) {
-  TlsBed bed;
-  auto client = http::Client::make(bed.loops(), {});
+  TlsFixture fixture;
+  auto client = http::Client::make(fixture.loops(), {});
   ASSERT_TRUE(client);
   const auto joined = [&](const std::string& ca, const std::string& request) {
     Called called;
-    bed.run(join(client->get(), bed.address(), ca, request, &called));
+    fixture.run(join(client->get(), fixture.address(), ca, request, &called));
     return called;
   };
-  EXPECT_EQ(joined(bed.fingerprint(), "me").result, "welcome me");
-  EXPECT_EQ(joined(bed.fingerprint(), "bad").code, ErrorCode::denied);
+  EXPECT_EQ(joined(fixture.fingerprint(), "me").result, "welcome me");
+  EXPECT_EQ(joined(fixture.fingerprint(), "bad").code, ErrorCode::denied);
   EXPECT_EQ(joined(std::string(64, '0'), "me").code, ErrorCode::unavailable);
-  EXPECT_EQ(joined(bed.fingerprint(), std::string(max_join_bytes + 1, 'x')).code, ErrorCode::too_large);
+  EXPECT_EQ(joined(fixture.fingerprint(), std::string(max_join_bytes + 1, 'x')).code, ErrorCode::too_large);
   client->reset();
 }
 

@@ -4,9 +4,9 @@
 #include <atomic>
 #include <map>
 
-#include "http/test_identity.h"
+#include "http/testing/certificates.h"
 #include "io/wait.h"
-#include "peer/bed_test.h"
+#include "peer/testing/fixture.h"
 #include "peer/body_text.h"
 #include "sim/ports/network.h"
 
@@ -15,9 +15,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class SimBed {
+class SimFixture {
  public:
-  ~SimBed() {
+  ~SimFixture() {
     run(one_.close());
     sim::run(world_, executor_two_, two_.close());
   }
@@ -34,19 +34,19 @@ class SimBed {
   sim::SimPeer two_{network_, io::NodeId("two"), executor_two_};
 };
 
-template <class Bed>
+template <class Fixture>
 class PeerContract : public testing::Test {
  protected:
-  PeerContract() { bed.two().serve(answer_verbs); }
+  PeerContract() { fixture.two().serve(answer_verbs); }
   Called call(io::PeerRequest request, io::Duration limit = 20s, const char* to = "two") {
     Called called;
-    bed.run(call_peer(&bed.one(), to, std::move(request), limit, &called));
+    fixture.run(call_peer(&fixture.one(), to, std::move(request), limit, &called));
     return called;
   }
-  Bed bed;
+  Fixture fixture;
 };
-using Beds = testing::Types<SimBed, HttpBed, TlsBed>;
-TYPED_TEST_SUITE(PeerContract, Beds);
+using Fixtures = testing::Types<SimFixture, HttpFixture, TlsFixture>;
+TYPED_TEST_SUITE(PeerContract, Fixtures);
 
 TYPED_TEST(PeerContract, ArgumentsAndResultArriveAsTheyAre) {
   const std::string arguments = "{\"a\": \"\xc3\xa4 % \\u0000 b\"} ";

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "http/text.h"
-#include "pki/mac.h"
+#include "http/protocol/text.h"
+#include "crypto/mac.h"
 
 namespace hansa::peer {
 namespace {
@@ -61,7 +61,7 @@ std::string call_mac(const Call& call, std::string_view secret) {
     append(text, part);
   }
   append(text, call.body ? "chunked" : "0");
-  return pki::hmac_sha256_hex(secret, text);
+  return crypto::hmac_sha256_hex(secret, text);
 }
 
 std::string answer_mac(const Answer& answer, std::string_view nonce, std::string_view secret) {
@@ -71,12 +71,12 @@ std::string answer_mac(const Answer& answer, std::string_view nonce, std::string
   append(text, std::to_string(answer.status));
   append(text, answer.text);
   append(text, answer.body ? "body" : "none");
-  return pki::hmac_sha256_hex(secret, text);
+  return crypto::hmac_sha256_hex(secret, text);
 }
 
 bool carries(const http::Headers& headers, const std::string& mac) {
   const auto sent = headers.all(mac_field);
-  return sent.size() == 1 && pki::equal_in_constant_time(sent.front(), mac);
+  return sent.size() == 1 && crypto::equal_in_constant_time(sent.front(), mac);
 }
 
 const char* field_of(int status) {

@@ -16,7 +16,7 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "http/message.h"
+#include "http/protocol/message.h"
 
 namespace hansa::peer {
 

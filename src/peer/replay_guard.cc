@@ -9,7 +9,7 @@ ReplayGuard::ReplayGuard(io::Random& random, std::size_t capacity)
     : random_(random), capacity_(capacity), boot_(random.hex(boot_bytes)) {}
 
 ReplayGuard::Verdict ReplayGuard::admit(const std::string& boot, const std::string& nonce) {
-  const std::scoped_lock lock(lock_);
+  const MutexLock lock(lock_);
   if (boot != boot_) return Verdict::other_boot;
   if (seen_.contains(nonce)) return Verdict::repeated;
   if (seen_.size() >= capacity_) {
@@ -22,7 +22,7 @@ ReplayGuard::Verdict ReplayGuard::admit(const std::string& boot, const std::stri
 }
 
 std::string ReplayGuard::boot() {
-  const std::scoped_lock lock(lock_);
+  const MutexLock lock(lock_);
   return boot_;
 }
 

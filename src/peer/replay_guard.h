@@ -3,11 +3,11 @@
 // the new nonce, so the set never grows and nothing old is ever let in. Thread-safe.
 #pragma once
 
-#include <mutex>
 #include <string>
 #include <unordered_set>
 
 #include "io/random.h"
+#include "base/mutex.h"
 
 namespace hansa::peer {
 
@@ -22,7 +22,7 @@ class ReplayGuard {
  private:
   io::Random& random_;
   const std::size_t capacity_;
-  std::mutex lock_;
+  Mutex lock_;
   std::string boot_;                      // under lock_
   std::unordered_set<std::string> seen_;  // under lock_; never iterated
 };

@@ -29,7 +29,7 @@ http::Response plain_error(int status, const Error& error) {
 }  // namespace
 
 void HttpPeers::serve(Handler handler) {
-  const std::scoped_lock lock(lock_);
+  const MutexLock lock(lock_);
   handler_ = std::make_shared<const Handler>(std::move(handler));
 }
 
@@ -98,7 +98,7 @@ io::Task<http::Response> HttpPeers::answer(http::Request* request) {
 io::Task<http::Response> HttpPeers::run(Call call, http::Request* request) {
   std::shared_ptr<const Handler> handler;
   {
-    const std::scoped_lock lock(lock_);
+    const MutexLock lock(lock_);
     handler = handler_;
   }
   Result<io::PeerResponse> result = make_error(ErrorCode::unavailable, "the member does not serve yet");

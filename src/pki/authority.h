@@ -1,5 +1,5 @@
 // The cluster's certificate authority and the certificates that it issues: EC P-256, SHA-256, PEM. Values in memory;
-// files are the cluster folder's (cluster_folder.h). Keys come from OpenSSL's generator, never from io::Random.
+// files are the cluster directory's (cluster_directory.h). Keys come from OpenSSL's generator, never from io::Random.
 //
 // A member's certificate serves and calls (server and client usage). It names the hosts and addresses given, and the
 // member itself as "<node id>.node.hansa", the name that peers ask for. A chain is the certificate followed by the

@@ -6,7 +6,7 @@
 #include <sys/wait.h>
 
 #include "pki/files.h"
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::pki {
 namespace {
@@ -28,8 +28,8 @@ bool openssl(std::vector<std::string> words) {
 class AuthorityTest : public testing::Test {
  protected:
   std::string put(const std::string& name, const std::string& text) {
-    const std::string path = rig.folder() + "/" + name;
-    EXPECT_TRUE(replace_file(rig.disk(), path, text, io::OpenMode::create_private));
+    const std::string path = harness.directory() + "/" + name;
+    EXPECT_TRUE(replace_file(harness.disk(), path, text, io::OpenMode::create_private));
     return path;
   }
   std::string issue(const std::string& node, std::vector<std::string> hosts) {
@@ -37,8 +37,8 @@ class AuthorityTest : public testing::Test {
         .value();
   }
 
-  sim::RealRig rig;
-  const io::WallTime now = rig.clock().wall();
+  sim::RealHarness harness;
+  const io::WallTime now = harness.clock().wall();
   const Authority authority = create_authority(now).value();
   const std::string key = make_key().value();
 };

@@ -95,11 +95,11 @@ Result<JoinRequest> decode_join_request(std::string_view text) {
 }
 
 std::string encode(const JoinAnswer& answer) {
-  return Json({{"cluster", answer.folder.cluster},
-               {"secret", answer.folder.secret},
-               {"managed", answer.folder.managed},
-               {"endpoints", answer.folder.endpoints},
-               {"peers", answer.folder.peers},
+  return Json({{"cluster", answer.directory.cluster},
+               {"secret", answer.directory.secret},
+               {"managed", answer.directory.managed},
+               {"endpoints", answer.directory.endpoints},
+               {"peers", answer.directory.peers},
                {"ca", answer.authority.certificate},
                {"caKey", answer.authority.key},
                {"certificate", answer.certificate},
@@ -110,8 +110,8 @@ std::string encode(const JoinAnswer& answer) {
 Result<JoinAnswer> decode_join_answer(std::string_view text) {
   JoinAnswer out;
   Fields fields(text, "answer to the join");
-  fields.take("cluster", out.folder.cluster).take("secret", out.folder.secret).take("managed", out.folder.managed);
-  fields.take("endpoints", out.folder.endpoints).take("peers", out.folder.peers);
+  fields.take("cluster", out.directory.cluster).take("secret", out.directory.secret).take("managed", out.directory.managed);
+  fields.take("endpoints", out.directory.endpoints).take("peers", out.directory.peers);
   fields.take("ca", out.authority.certificate).take("caKey", out.authority.key);
   fields.take("certificate", out.certificate).take("etcdQuota", out.etcd_quota);
   HANSA_CHECK(fields.outcome());
@@ -120,13 +120,13 @@ Result<JoinAnswer> decode_join_answer(std::string_view text) {
 
 Result<JoinAnswer> answer_join(const JoinTerms& terms, const JoinRequest& request) {
   HANSA_TRY(const std::string fingerprint, authority_fingerprint(terms.authority.certificate));
-  HANSA_CHECK(check_join_token(request.token, terms.folder.secret, fingerprint, terms.generation, terms.now));
+  HANSA_CHECK(check_join_token(request.token, terms.directory.secret, fingerprint, terms.generation, terms.now));
   if (!is_node_id(request.node)) {
     return make_error(ErrorCode::invalid, Subject::request,
                       "a node's id has 1 to 64 characters of a-z, 0-9 and '-'; this one has others");
   }
   JoinAnswer out{
-      .folder = terms.folder, .authority = terms.authority, .certificate = {}, .etcd_quota = terms.etcd_quota};
+      .directory = terms.directory, .authority = terms.authority, .certificate = {}, .etcd_quota = terms.etcd_quota};
   const CertificateSubject subject{.node = request.node, .hosts = request.hosts};
   HANSA_TRY(out.certificate, issue_certificate(terms.authority, subject, request.public_key, terms.now));
   return out;
@@ -134,19 +134,19 @@ Result<JoinAnswer> answer_join(const JoinTerms& terms, const JoinRequest& reques
 
 Result<void> keep_join_answer(io::Disk& disk, const std::string& root, const JoinAnswer& answer,
                               const std::string& key) {
-  HANSA_TRY(const auto before, read_cluster_folder(disk, root));
-  if (before && before->cluster != answer.folder.cluster) {
+  HANSA_TRY(const auto before, read_cluster_directory(disk, root));
+  if (before && before->cluster != answer.directory.cluster) {
     return make_error(ErrorCode::conflict, Subject::file,
                       cluster_paths(root).state +
-                          " says that this machine is in another cluster; move the folder away to join this one");
+                          " says that this machine is in another cluster; move the directory away to join this one");
   }
   const ClusterPaths paths = cluster_paths(root);
-  HANSA_CHECK(disk.make_directories(paths.folder));
+  HANSA_CHECK(disk.make_directories(paths.directory));
   HANSA_CHECK(replace_file(disk, paths.ca, answer.authority.certificate, io::OpenMode::create));
   HANSA_CHECK(replace_file(disk, paths.ca_key, answer.authority.key, io::OpenMode::create_private));
   HANSA_CHECK(replace_file(disk, paths.key, key, io::OpenMode::create_private));
   HANSA_CHECK(replace_file(disk, paths.certificate, answer.certificate, io::OpenMode::create));
-  return write_cluster_folder(disk, root, answer.folder);
+  return write_cluster_directory(disk, root, answer.directory);
 }
 
 }  // namespace hansa::pki

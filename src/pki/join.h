@@ -13,7 +13,7 @@
 #include "io/disk.h"
 #include "io/time.h"
 #include "pki/authority.h"
-#include "pki/cluster_folder.h"
+#include "pki/cluster_directory.h"
 
 namespace hansa::pki {
 
@@ -34,7 +34,7 @@ std::string encode(const JoinRequest& request);
 Result<JoinRequest> decode_join_request(std::string_view text);
 
 struct JoinAnswer {
-  ClusterFolder folder;
+  ClusterDirectory directory;
   Authority authority;
   std::string certificate;       // the machine's chain
   std::uint64_t etcd_quota = 0;  // bytes; must agree on all voters
@@ -44,7 +44,7 @@ std::string encode(const JoinAnswer& answer);
 Result<JoinAnswer> decode_join_answer(std::string_view text);
 
 struct JoinTerms {  // what the answering member knows
-  ClusterFolder folder;
+  ClusterDirectory directory;
   Authority authority;
   std::uint64_t generation = 0;  // of tokens that are good now
   std::uint64_t etcd_quota = 0;
@@ -53,7 +53,7 @@ struct JoinTerms {  // what the answering member knows
 // Pure. denied: the token. invalid: a node id, name or key that cannot be used.
 Result<JoinAnswer> answer_join(const JoinTerms& terms, const JoinRequest& request);
 
-// Writes what a joined machine keeps: cluster.json comes last, so that a folder that is there is whole. `key`: the
+// Writes what a joined machine keeps: cluster.json comes last, so that a directory that is there is whole. `key`: the
 // private half of the request's key. conflict: the machine is in another cluster already.
 Result<void> keep_join_answer(io::Disk& disk, const std::string& root, const JoinAnswer& answer,
                               const std::string& key);

@@ -6,7 +6,7 @@
 
 #include "pki/files.h"
 #include "pki/join_token.h"
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::pki {
 namespace {
@@ -19,7 +19,7 @@ constexpr io::WallTime now{std::chrono::hours(24 * 20'000)};
 class JoinTest : public testing::Test {
  protected:
   std::string token(std::uint64_t generation = 1, io::WallTime expiry = now + join_token_life) const {
-    return make_join_token(terms.folder.secret, fingerprint, generation, expiry);
+    return make_join_token(terms.directory.secret, fingerprint, generation, expiry);
   }
   JoinRequest request(std::string with) const {
     return {.token = std::move(with),
@@ -32,14 +32,14 @@ class JoinTest : public testing::Test {
             .etcd_peer_port = 5380};
   }
   std::string refusal(const std::string& with, std::uint64_t generation = 1, io::WallTime at = now) const {
-    const auto checked = check_join_token(with, terms.folder.secret, fingerprint, generation, at);
+    const auto checked = check_join_token(with, terms.directory.secret, fingerprint, generation, at);
     if (checked) return "good";
     EXPECT_EQ(checked.error().code, ErrorCode::denied);
     return checked.error().message;
   }
 
   const std::string key = make_key().value();
-  const JoinTerms terms{.folder = {.cluster = "c0ffee",
+  const JoinTerms terms{.directory = {.cluster = "c0ffee",
                                    .secret = "5ec2e7",
                                    .managed = true,
                                    .endpoints = {"https://alpha.example:5379"},
@@ -106,7 +106,7 @@ TEST_F(JoinTest, MessagesComeBackAsTheyWereSent) {
   const auto answer = answer_join(terms, sent).value();
   const auto kept = decode_join_answer(encode(answer)).value();
   EXPECT_EQ(encode(kept), encode(answer));
-  EXPECT_EQ(kept.folder.secret, "5ec2e7");
+  EXPECT_EQ(kept.directory.secret, "5ec2e7");
   EXPECT_LE(encode(answer).size(), max_join_message);
 }
 
@@ -132,32 +132,32 @@ TEST_F(JoinTest, AMemberLetsInWhoeverHasAGoodTokenOnly) {
 }
 
 TEST_F(JoinTest, AJoinedMachineKeepsWhatItGot) {
-  sim::RealRig rig;
+  sim::RealHarness harness;
   const auto answer = answer_join(terms, request(token())).value();
-  EXPECT_FALSE(read_cluster_folder(rig.disk(), rig.folder()).value());
-  ASSERT_TRUE(keep_join_answer(rig.disk(), rig.folder(), answer, key));
-  const auto folder = read_cluster_folder(rig.disk(), rig.folder()).value();
-  ASSERT_TRUE(folder);
-  EXPECT_EQ(folder->cluster, "c0ffee");
-  EXPECT_EQ(folder->peers, terms.folder.peers);
-  const ClusterPaths paths = cluster_paths(rig.folder());
-  EXPECT_EQ(read_file(rig.disk(), paths.certificate).value(), answer.certificate);
+  EXPECT_FALSE(read_cluster_directory(harness.disk(), harness.directory()).value());
+  ASSERT_TRUE(keep_join_answer(harness.disk(), harness.directory(), answer, key));
+  const auto directory = read_cluster_directory(harness.disk(), harness.directory()).value();
+  ASSERT_TRUE(directory);
+  EXPECT_EQ(directory->cluster, "c0ffee");
+  EXPECT_EQ(directory->peers, terms.directory.peers);
+  const ClusterPaths paths = cluster_paths(harness.directory());
+  EXPECT_EQ(read_file(harness.disk(), paths.certificate).value(), answer.certificate);
   for (const auto& secret : {paths.state, paths.ca_key, paths.key}) {
     struct stat info{};
     ASSERT_EQ(::stat(secret.c_str(), &info), 0);
     EXPECT_EQ(info.st_mode & 0777U, 0600U) << secret;
   }
   auto other = answer;
-  other.folder.cluster = "another";
-  EXPECT_EQ(keep_join_answer(rig.disk(), rig.folder(), other, key).error().code, ErrorCode::conflict);
+  other.directory.cluster = "another";
+  EXPECT_EQ(keep_join_answer(harness.disk(), harness.directory(), other, key).error().code, ErrorCode::conflict);
 }
 
-TEST_F(JoinTest, ABrokenClusterFolderIsSaidAndNeverTakenForNone) {
-  sim::RealRig rig;
-  ASSERT_TRUE(write_cluster_folder(rig.disk(), rig.folder(), terms.folder));
+TEST_F(JoinTest, ABrokenClusterDirectoryIsSaidAndNeverTakenForNone) {
+  sim::RealHarness harness;
+  ASSERT_TRUE(write_cluster_directory(harness.disk(), harness.directory(), terms.directory));
   for (const char* text : {"", "{}", "{\"format\":2}", "{\"format\":1,\"cluster\":\"a\"}"}) {
-    ASSERT_TRUE(replace_file(rig.disk(), cluster_paths(rig.folder()).state, text, io::OpenMode::create));
-    const auto read = read_cluster_folder(rig.disk(), rig.folder());
+    ASSERT_TRUE(replace_file(harness.disk(), cluster_paths(harness.directory()).state, text, io::OpenMode::create));
+    const auto read = read_cluster_directory(harness.disk(), harness.directory());
     ASSERT_FALSE(read) << text;
     EXPECT_EQ(read.error().code, ErrorCode::corrupt);
   }

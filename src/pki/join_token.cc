@@ -4,7 +4,7 @@
 #include <charconv>
 #include <optional>
 
-#include "pki/mac.h"
+#include "crypto/mac.h"
 
 namespace hansa::pki {
 namespace {
@@ -51,7 +51,7 @@ std::string signed_part(std::uint64_t generation, std::int64_t expiry, std::stri
 }
 
 std::string mac_of(std::string_view secret, const std::string& text) {
-  return hmac_sha256_hex(secret, "hansa join token\n" + text);
+  return crypto::hmac_sha256_hex(secret, "hansa join token\n" + text);
 }
 
 Error refused(const std::string& why) {
@@ -115,7 +115,7 @@ Result<void> check_join_token(std::string_view token, std::string_view secret, s
   const auto parts = take_apart(token);
   if (!parts) return refused("is cut off or changed");
   const std::string expected = mac_of(secret, signed_part(parts->generation, parts->expiry, parts->fingerprint));
-  if (!equal_in_constant_time(expected, parts->mac)) return refused("is not of this cluster, or was changed");
+  if (!crypto::equal_in_constant_time(expected, parts->mac)) return refused("is not of this cluster, or was changed");
   if (parts->fingerprint != fingerprint) return refused("is of an authority that this cluster no longer has");
   if (parts->generation != generation) return refused("was revoked");
   if (seconds(now) >= parts->expiry) return refused("has expired");

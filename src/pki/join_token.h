@@ -26,7 +26,7 @@ struct JoinUrl {
   io::WallTime expiry;  // as it says
 };
 
-// `secret` and `fingerprint` as in the cluster folder; REQUIRES: they are not empty.
+// `secret` and `fingerprint` as in the cluster directory; REQUIRES: they are not empty.
 std::string make_join_token(std::string_view secret, std::string_view fingerprint, std::uint64_t generation,
                             io::WallTime expiry);
 std::string join_url(std::string_view address, std::string_view token);

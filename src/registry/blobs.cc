@@ -64,20 +64,20 @@ io::Task<Result<BlobHead>> Service::head_blob(auth::Access who, oci::RepositoryN
 }
 
 // Where the client goes for the bytes; nullopt: nowhere, they are sent from here.
-Result<std::optional<BlobElsewhere>> Service::elsewhere(catalog::Snapshot& view, const oci::RepositoryName& repository,
+Result<std::optional<BlobRedirect>> Service::elsewhere(catalog::Snapshot& view, const oci::RepositoryName& repository,
                                                         const oci::Digest& digest, std::uint64_t size,
                                                         const BlobPull& pull) {
   // Whoever was sent here is not sent on.
-  if (!cluster_ || !pull.may_redirect || !pull.ticket.empty()) return std::optional<BlobElsewhere>();
+  if (!cluster_ || !pull.may_redirect || !pull.ticket.empty()) return std::optional<BlobRedirect>();
   const std::uint64_t bytes = std::min(pull.length, size - std::min(size, pull.offset));
   HANSA_TRY(
       auto url,
       cluster_->sources.elsewhere(
           view,
           {.digest = digest, .offset = pull.offset, .bytes = bytes, .secure = pull.secure, .client = pull.client}));
-  if (!url) return std::optional<BlobElsewhere>();
+  if (!url) return std::optional<BlobRedirect>();
   return std::optional(
-      BlobElsewhere{.url = *std::move(url), .ticket = make_ticket(secret_, repository, digest, catalog_.wall_time())});
+      BlobRedirect{.url = *std::move(url), .ticket = make_ticket(secret_, repository, digest, catalog_.wall_time())});
 }
 
 io::Task<Result<BlobContent>> Service::get_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
@@ -88,7 +88,7 @@ io::Task<Result<BlobContent>> Service::get_blob(auth::Access who, oci::Repositor
     HANSA_CO_CHECK(check_ticket(secret_, pull.ticket, repository, digest, catalog_.wall_time()));
   }
   std::shared_ptr<const catalog::BlobState> state;
-  std::optional<BlobElsewhere> other;
+  std::optional<BlobRedirect> other;
   bool stale = false;
   if (!cluster_) {
     HANSA_CO_TRY(const auto fence, co_await catalog_.barrier());

@@ -8,7 +8,7 @@ std::size_t BodyCache::weight_of(const std::string& body) {
 }
 
 std::shared_ptr<const std::string> BodyCache::find(const oci::Digest& digest) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   const auto known = index_.find(digest);
   if (known == index_.end()) return nullptr;
   newest_first_.splice(newest_first_.begin(), newest_first_, known->second);
@@ -16,7 +16,7 @@ std::shared_ptr<const std::string> BodyCache::find(const oci::Digest& digest) {
 }
 
 void BodyCache::insert(const oci::Digest& digest, std::shared_ptr<const std::string> body) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (index_.contains(digest) || weight_of(*body) > max_bytes_) return;
   bytes_ += weight_of(*body);
   newest_first_.push_front({.digest = digest, .body = std::move(body)});
@@ -30,14 +30,14 @@ void BodyCache::insert(const oci::Digest& digest, std::shared_ptr<const std::str
 }
 
 bool BodyCache::Loans::take(const std::string& client, std::size_t size, std::size_t most) {
-  const std::lock_guard guard(mutex);
+  const MutexLock guard(mutex);
   if (bytes + size > most || !of_clients.take(client, size)) return false;
   bytes += size;
   return true;
 }
 
 void BodyCache::Loans::give_back(const std::string& client, std::size_t size) {
-  const std::lock_guard guard(mutex);
+  const MutexLock guard(mutex);
   bytes -= size;
   of_clients.give_back(client, size);
 }

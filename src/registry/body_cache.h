@@ -1,19 +1,19 @@
 // Manifest bodies by digest, the ones used last, within a number of bytes of memory. Content-addressed, so nothing ever
-// goes stale: whether a manifest exists is asked of the catalogue each time. Those that it no longer keeps live on with
+// goes stale: whether a manifest exists is asked of the catalog each time. Those that it no longer keeps live on with
 // whoever sends them, and clients may read slowly: they are bounded too, and so is what one client may have of large
 // ones. Thread-safe.
 #pragma once
 
 #include <list>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <unordered_map>
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "base/shares.h"
+#include "base/per_client_quota.h"
 #include "oci/digest.h"
+#include "base/mutex.h"
 
 namespace hansa::registry {
 
@@ -35,9 +35,9 @@ class BodyCache {
     explicit Loans(std::size_t total) : of_clients(share_of_one(total), total) {}
     bool take(const std::string& client, std::size_t size, std::size_t most);
     void give_back(const std::string& client, std::size_t size);
-    std::mutex mutex;
+    Mutex mutex;
     std::size_t bytes = 0;
-    Shares of_clients;
+    PerClientQuota of_clients;
   };
   static std::size_t weight_of(const std::string& body);  // what it takes in memory
   struct Entry {
@@ -45,7 +45,7 @@ class BodyCache {
     std::shared_ptr<const std::string> body;
   };
   std::size_t max_bytes_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::list<Entry> newest_first_;
   std::unordered_map<oci::Digest, std::list<Entry>::iterator> index_;
   std::size_t bytes_ = 0;

@@ -1,5 +1,5 @@
 // Lists: tags, repositories, referrers, their pages and rights, on a whole node.
-#include "node/testing/bed.h"
+#include "node/testing/fixture.h"
 
 namespace hansa::node::testing {
 namespace {
@@ -9,21 +9,21 @@ using Names = std::vector<std::string>;
 class ListsTest : public ::testing::Test {
  protected:
   Result<registry::NameList> tags(std::string_view where, registry::Page page = {}) {
-    return bed.run(bed.registry().list_tags(bed.bob(), name(where), std::move(page)));
+    return fixture.run(fixture.registry().list_tags(fixture.bob(), name(where), std::move(page)));
   }
   Result<registry::NameList> repositories(auth::Access who, registry::Page page = {}) {
-    return bed.run(bed.registry().list_repositories(std::move(who), std::move(page)));
+    return fixture.run(fixture.registry().list_repositories(std::move(who), std::move(page)));
   }
   Result<registry::ReferrerList> referrers(const oci::Digest& subject, std::vector<std::string> types = {},
                                            registry::Page page = {}) {
-    return bed.run(
-        bed.registry().list_referrers(bed.bob(), name("team/app"), subject, std::move(types), std::move(page)));
+    return fixture.run(
+        fixture.registry().list_referrers(fixture.bob(), name("team/app"), subject, std::move(types), std::move(page)));
   }
   // An artifact of this type that refers to `subject`.
   oci::Digest attach(const std::string& subject, const std::string& type, const std::string& note) {
     const std::string more = R"(,"artifactType":")" + type + R"(","annotations":{"note":")" + note +
                              R"("},"subject":)" + descriptor(oci::media_type::image_manifest, subject);
-    return digest(bed.push_image("team/app", "", {}, more));
+    return digest(fixture.push_image("team/app", "", {}, more));
   }
   // Follows the pages of a subject's referrers to their end. How many of them were on each?
   std::vector<std::size_t> referrers_by_page(const oci::Digest& subject) {
@@ -41,11 +41,11 @@ class ListsTest : public ::testing::Test {
     }
     return counts;
   }
-  Bed bed;
+  Fixture fixture;
 };
 
 TEST_F(ListsTest, TagsComeInByteOrderPageByPage) {
-  for (const auto* tag : {"b", "a", "B", "a1", "_x"}) bed.push_image("team/app", tag, {"layer"});
+  for (const auto* tag : {"b", "a", "B", "a1", "_x"}) fixture.push_image("team/app", tag, {"layer"});
   EXPECT_EQ(tags("team/app")->names, (Names{"B", "_x", "a", "a1", "b"}));
   const auto first = tags("team/app", {.limit = 2, .after = ""});
   EXPECT_EQ(first->names, (Names{"B", "_x"}));
@@ -58,40 +58,40 @@ TEST_F(ListsTest, TagsComeInByteOrderPageByPage) {
 }
 
 TEST_F(ListsTest, TagsOfUntaggedAndUnknownRepositories) {
-  bed.push_image("team/app", "", {"layer"});
+  fixture.push_image("team/app", "", {"layer"});
   EXPECT_TRUE(tags("team/app")->names.empty());
   EXPECT_TRUE(fails_with(tags("no/such"), ErrorCode::not_found, Subject::repository));
 }
 
 TEST_F(ListsTest, DeletedTagsAreGone) {
-  const std::string body = bed.push_image("team/app", "v1", {"layer"});
-  bed.push_image("team/app", "v2", {"layer"});
-  bed.push_image("team/app", "v3", {"other"});
-  ASSERT_TRUE(bed.remove("team/app", digest(body).text()));
+  const std::string body = fixture.push_image("team/app", "v1", {"layer"});
+  fixture.push_image("team/app", "v2", {"layer"});
+  fixture.push_image("team/app", "v3", {"other"});
+  ASSERT_TRUE(fixture.remove("team/app", digest(body).text()));
   EXPECT_EQ(tags("team/app")->names, (Names{"v3"}));
 }
 
 // Pages are kept until their repository changes.
 TEST_F(ListsTest, APageShowsEachChangeAtOnce) {
   const registry::Page page{.limit = 3, .after = "a"};
-  for (const auto* tag : {"a", "b", "c"}) bed.push_image("team/app", tag, {"layer"});
+  for (const auto* tag : {"a", "b", "c"}) fixture.push_image("team/app", tag, {"layer"});
   for (int i = 0; i < 2; ++i) EXPECT_EQ(tags("team/app", page)->names, (Names{"b", "c"}));
-  bed.push_image("team/app", "d", {"layer"});
+  fixture.push_image("team/app", "d", {"layer"});
   EXPECT_EQ(tags("team/app", page)->names, (Names{"b", "c", "d"}));
   EXPECT_EQ(tags("team/app", {.limit = 1, .after = "a"})->names, (Names{"b"}));
-  ASSERT_TRUE(bed.remove("team/app", "b"));
+  ASSERT_TRUE(fixture.remove("team/app", "b"));
   for (int i = 0; i < 2; ++i) EXPECT_EQ(tags("team/app", page)->names, (Names{"c", "d"}));
-  bed.rights->hidden.insert(name("team/app"));
+  fixture.rights->hidden.insert(name("team/app"));
   EXPECT_TRUE(fails_with(tags("team/app", page), ErrorCode::denied)) << "kept for those only who may read it";
 }
 
 TEST_F(ListsTest, RepositoriesShowWhatTheCallerMayRead) {
-  for (const auto* where : {"b/one", "a/two", "a/three", "hidden/x"}) bed.push_image(where, "v1", {"layer"});
-  bed.rights->hidden.insert(name("hidden/x"));
-  EXPECT_EQ(repositories(bed.bob())->names, (Names{"a/three", "a/two", "b/one"}));
-  EXPECT_EQ(repositories(bed.alice())->names, (Names{"a/three", "a/two", "b/one", "hidden/x"}));
-  EXPECT_TRUE(repositories(bed.nobody())->names.empty());
-  const auto page = repositories(bed.bob(), {.limit = 2, .after = "a/three"});
+  for (const auto* where : {"b/one", "a/two", "a/three", "hidden/x"}) fixture.push_image(where, "v1", {"layer"});
+  fixture.rights->hidden.insert(name("hidden/x"));
+  EXPECT_EQ(repositories(fixture.bob())->names, (Names{"a/three", "a/two", "b/one"}));
+  EXPECT_EQ(repositories(fixture.alice())->names, (Names{"a/three", "a/two", "b/one", "hidden/x"}));
+  EXPECT_TRUE(repositories(fixture.nobody())->names.empty());
+  const auto page = repositories(fixture.bob(), {.limit = 2, .after = "a/three"});
   EXPECT_EQ(page->names, (Names{"a/two", "b/one"}));
   EXPECT_FALSE(page->more);  // what is hidden is not hinted at
 }
@@ -113,42 +113,42 @@ catalog::Planner many_repositories(int first, int count) {
 
 TEST_F(ListsTest, WhoMayReadTwoOfManyRepositoriesGetsThemAndHoldsUpNobody) {
   for (int first = 1000; first < 6000; first += 100) {
-    ASSERT_TRUE(bed.run(bed.node->catalogue().submit(many_repositories(first, 100))));
+    ASSERT_TRUE(fixture.run(fixture.node->catalog().submit(many_repositories(first, 100))));
   }
-  for (int i = 1001; i < 5999; ++i) bed.rights->hidden.insert(name("r" + std::to_string(i)));
+  for (int i = 1001; i < 5999; ++i) fixture.rights->hidden.insert(name("r" + std::to_string(i)));
   std::optional<Result<registry::NameList>> all;
   int turns = 0;  // of others, while the list is made
   {
-    io::TaskScope scope(bed.executor);
-    const auto list = [&]() -> io::Task<void> { all = co_await bed.registry().list_repositories(bed.bob(), {}); };
+    io::TaskScope scope(fixture.executor);
+    const auto list = [&]() -> io::Task<void> { all = co_await fixture.registry().list_repositories(fixture.bob(), {}); };
     const auto other = [&]() -> io::Task<void> {
       for (; !all; ++turns) co_await io::yield();
     };
     scope.spawn("list", list());
     scope.spawn("other", other());
-    ASSERT_TRUE(bed.world.run_until([&] { return scope.running() == 0; }));
+    ASSERT_TRUE(fixture.world.run_until([&] { return scope.running() == 0; }));
   }
   EXPECT_EQ((*all)->names, (Names{"r1000", "r5999"}));
   EXPECT_GE(turns, 3);
   // Whether there is more is known though it lies far behind.
-  const auto first = repositories(bed.bob(), {.limit = 1, .after = ""});
+  const auto first = repositories(fixture.bob(), {.limit = 1, .after = ""});
   EXPECT_EQ(first->names, Names{"r1000"});
   EXPECT_TRUE(first->more);
-  const auto last = repositories(bed.bob(), {.limit = 1, .after = "r1000"});
+  const auto last = repositories(fixture.bob(), {.limit = 1, .after = "r1000"});
   EXPECT_EQ(last->names, Names{"r5999"});
   EXPECT_FALSE(last->more);
 }
 
 TEST_F(ListsTest, EmptiedRepositoryIsNotListed) {
-  const std::string body = bed.push_image("team/app", "v1", {});
-  ASSERT_TRUE(bed.remove("team/app", digest(body).text()));
-  ASSERT_TRUE(bed.run(bed.registry().delete_blob(bed.alice(), name("team/app"), digest("{}"))));
-  EXPECT_TRUE(repositories(bed.bob())->names.empty());
+  const std::string body = fixture.push_image("team/app", "v1", {});
+  ASSERT_TRUE(fixture.remove("team/app", digest(body).text()));
+  ASSERT_TRUE(fixture.run(fixture.registry().delete_blob(fixture.alice(), name("team/app"), digest("{}"))));
+  EXPECT_TRUE(repositories(fixture.bob())->names.empty());
   EXPECT_TRUE(fails_with(tags("team/app"), ErrorCode::not_found, Subject::repository));
 }
 
 TEST_F(ListsTest, ReferrersOfASubject) {
-  const std::string subject = bed.push_image("team/app", "v1", {"layer"});
+  const std::string subject = fixture.push_image("team/app", "v1", {"layer"});
   const auto signature = attach(subject, "application/vnd.test.signature", "signed");
   const auto sbom = attach(subject, "application/vnd.test.sbom", "parts");
   attach("another subject", "application/vnd.test.sbom", "unrelated");
@@ -165,7 +165,7 @@ TEST_F(ListsTest, ReferrersOfASubject) {
   const auto page = referrers(digest(subject), {}, {.limit = 1, .after = first.descriptor.digest.text()});
   ASSERT_EQ(page->referrers.size(), 1U);
   EXPECT_EQ(page->referrers[0].descriptor.digest, std::max(signature, sbom));
-  ASSERT_TRUE(bed.remove("team/app", sbom.text()));
+  ASSERT_TRUE(fixture.remove("team/app", sbom.text()));
   EXPECT_EQ(referrers(digest(subject))->referrers.size(), 1U);
 }
 
@@ -190,13 +190,13 @@ TEST_F(ListsTest, APageOfReferrersEndsOnceTheBodiesReadForItAreLarge) {
     const std::string far_away = "layer " + std::to_string(i);
     layers += (i == 0 ? "" : ",") + descriptor("application/vnd.oci.image.layer.nondistributable.v1.tar", far_away);
   }
-  bed.push_blob("team/app", "{}");
+  fixture.push_blob("team/app", "{}");
   for (int i = 0; i < 6; ++i) {
     const std::string body = R"({"schemaVersion":2,"mediaType":")" + std::string(oci::media_type::image_manifest) +
                              R"(","config":)" + descriptor(oci::media_type::image_config, "{}") + R"(,"subject":)" +
                              descriptor(oci::media_type::image_manifest, "subject") + R"(,"layers":[)" + layers + "]" +
                              std::string(MiB + static_cast<std::size_t>(i), ' ') + "}";
-    ASSERT_TRUE(bed.put("team/app", digest(body).text(), body));
+    ASSERT_TRUE(fixture.put("team/app", digest(body).text(), body));
   }
   EXPECT_EQ(referrers_by_page(digest("subject")), (std::vector<std::size_t>{4, 2}));
 }

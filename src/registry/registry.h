@@ -68,7 +68,7 @@ struct BlobPull {
 };
 
 // Another member, which sends the bytes.
-struct BlobElsewhere {
+struct BlobRedirect {
   std::string url;     // http(s)://host:port
   std::string ticket;  // to be shown there
 };
@@ -76,7 +76,7 @@ struct BlobElsewhere {
 struct BlobContent {
   BlobHead head;
   std::shared_ptr<blob::BlobReader> reader;  // null: elsewhere
-  std::optional<BlobElsewhere> elsewhere;
+  std::optional<BlobRedirect> elsewhere;
 };
 
 // ---- push -------------------------------------------------------------------------------------------------------
@@ -162,7 +162,7 @@ class Registry {
                                                oci::Digest digest) = 0;
   // A ticket that does not open this blob is denied, whoever shows it. The first bytes that are asked for are sound:
   // corrupt if they are not, and no other member can give the blob. What is missing here may still be coming while it
-  // is read (BlobReader::is_growing).
+  // is read (BlobReader::is_partial).
   virtual io::Task<Result<BlobContent>> get_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                                  BlobPull pull = {}) = 0;
   virtual io::Task<Result<void>> delete_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest) = 0;

@@ -136,7 +136,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> Service::open_checked(oci::D
     if (!opened) co_return opened;
     const std::uint64_t first = std::min(checked_first, length);
     // What comes only now has nothing to be checked before it is sent.
-    if ((*opened)->is_growing() || (*opened)->is_verified(offset, first)) co_return opened;
+    if ((*opened)->is_partial() || (*opened)->is_verified(offset, first)) co_return opened;
     auto sound = co_await (*opened)->verify(offset, first);
     if (sound) co_return opened;
     const ErrorCode code = sound.error().code;

@@ -1,4 +1,4 @@
-// make_registry: the Registry on a catalogue and a blob store, of one node or of a member of a cluster. What is given
+// make_registry: the Registry on a catalog and a blob store, of one node or of a member of a cluster. What is given
 // outlives it.
 #pragma once
 
@@ -7,13 +7,13 @@
 #include <string>
 
 #include "base/log.h"
-#include "base/shares.h"
+#include "base/per_client_quota.h"
 #include "blob/store.h"
 #include "catalog/catalog.h"
 #include "catalog/pull_counter.h"
-#include "cluster/copies.h"
-#include "cluster/relay.h"
-#include "cluster/sources.h"
+#include "cluster/replication/copies.h"
+#include "cluster/replication/relay.h"
+#include "cluster/routing/redirect_selector.h"
 #include "io/random.h"
 #include "registry/registry.h"
 
@@ -25,8 +25,8 @@ struct ClusterParts {
   cluster::Relays& relays;
   io::PeerNetwork& peers;
   const cluster::Membership& members;
-  const cluster::Pulses& pulses;
-  cluster::Sources& sources;
+  const cluster::HeartbeatMonitor& pulses;
+  cluster::RedirectSelector& sources;
   std::string node;  // this one's id
 };
 

@@ -6,13 +6,14 @@
 #include <functional>
 #include <vector>
 
-#include "io/log_pace.h"
+#include "io/log_rate_limiter.h"
 #include "registry/body_cache.h"
 #include "registry/service.h"
-#include "registry/session_search.h"
-#include "registry/sessions.h"
-#include "registry/shared_looks.h"
-#include "registry/upload_buffers.h"
+#include "registry/upload/session_search.h"
+#include "registry/upload/sessions.h"
+#include "registry/lookup_cache.h"
+#include "registry/upload/upload_buffers.h"
+#include "base/mutex.h"
 
 namespace hansa::registry {
 
@@ -121,11 +122,11 @@ class Service final : public RegistryService {
       oci::Digest digest, cluster::Copies::Here here = cluster::Copies::Here::serves);
   // Whether the bytes can be had, from this disk or another member's (docs/adr/0006).
   io::Task<Result<bool>> has_bytes(oci::Digest digest);
-  // Of `size` bytes by the catalogue, for a client that wants these bytes of it: the first of them are checked. In a
+  // Of `size` bytes by the catalog, for a client that wants these bytes of it: the first of them are checked. In a
   // cluster damaged bytes are replaced by another member's, once.
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> open_checked(oci::Digest digest, std::uint64_t size,
                                                                    std::uint64_t offset, std::uint64_t length);
-  Result<std::optional<BlobElsewhere>> elsewhere(catalog::Snapshot& view, const oci::RepositoryName& repository,
+  Result<std::optional<BlobRedirect>> elsewhere(catalog::Snapshot& view, const oci::RepositoryName& repository,
                                                  const oci::Digest& digest, std::uint64_t size, const BlobPull& pull);
   io::Task<Result<std::shared_ptr<const std::string>>> manifest_body(oci::Digest digest, std::uint64_t size,
                                                                      std::string client = {});
@@ -230,12 +231,12 @@ class Service final : public RegistryService {
   UploadSessions sessions_;
   std::unique_ptr<SessionSearch> search_;  // of a member of a cluster
   BodyCache bodies_;
-  SharedLooks<oci::Reference, catalog::ManifestState> looks_;
-  SharedLooks<oci::Reference, catalog::BlobState>
+  LookupCache<oci::Reference, catalog::ManifestState> looks_;
+  LookupCache<oci::Reference, catalog::BlobState>
       blob_looks_;                                  // of one node: in a cluster the view also says where the bytes are
-  SharedLooks<PageStart, NameList, 64> tag_pages_;  // likewise, of at most max_page names
-  std::mutex refusals_mutex_;
-  io::LogPace refusals_pace_;
+  LookupCache<PageStart, NameList, 64> tag_pages_;  // likewise, of at most max_page names
+  Mutex refusals_mutex_;
+  io::LogRateLimiter refusals_pace_;
   UploadBuffers buffers_;
 };
 

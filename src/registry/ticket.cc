@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "pki/mac.h"
+#include "crypto/mac.h"
 
 namespace hansa::registry {
 namespace {
@@ -18,7 +18,7 @@ std::string number_text(std::int64_t number) {
 // No part holds a line break, so parts cannot be shifted into each other.
 std::string mac_of(std::string_view secret, std::string_view expiry, const oci::RepositoryName& repository,
                    const oci::Digest& digest) {
-  return pki::hmac_sha256_hex(secret,
+  return crypto::hmac_sha256_hex(secret,
                               "hansa ticket\n" + repository.text() + "\n" + digest.text() + "\n" + std::string(expiry));
 }
 
@@ -46,7 +46,7 @@ Result<void> check_ticket(std::string_view secret, std::string_view ticket, cons
   if (dot == std::string_view::npos) return refused("is malformed");
   const std::string_view expiry = ticket.substr(0, dot);
   // The MAC first: what it does not vouch for says nothing.
-  if (!pki::equal_in_constant_time(mac_of(secret, expiry, repository, digest), ticket.substr(dot + 1))) {
+  if (!crypto::equal_in_constant_time(mac_of(secret, expiry, repository, digest), ticket.substr(dot + 1))) {
     return refused("is not for this blob");
   }
   std::int64_t until = 0;

@@ -18,9 +18,9 @@
 #include "io/asio/scheduling.h"
 #include "node/reserve.h"
 #include "server/auth_settings.h"
-#include "server/config/units.h"
-#include "server/data_folder.h"
-#include "server/import.h"
+#include "config/units.h"
+#include "server/data_directory.h"
+#include "importer/import.h"
 #include "server/service_manager.h"
 #include "server/start_pages.h"
 #include "server/version.h"
@@ -72,7 +72,7 @@ Error explain_start(Error error, const std::string& root) {
     case ErrorCode::out_of_space: advice = "; make space on this disk"; break;
     case ErrorCode::io:
     case ErrorCode::not_found:
-      advice = "; the folder must exist or be creatable, and be writable for this user (see storage.rootDirectory)";
+      advice = "; the directory must exist or be creatable, and be writable for this user (see storage.rootDirectory)";
       break;
     default: break;
   }
@@ -155,7 +155,7 @@ Result<void> Application::start() {
   authenticator_ = std::make_unique<auth::BasicAuthenticator>(clock_, *random_, std::move(settings), node_->secret());
   HANSA_CHECK(import_layouts());
   HANSA_CHECK(listen());
-  return open_doors();
+  return open_admin_socket();
 }
 
 Result<void> Application::start_node() {
@@ -181,7 +181,7 @@ Result<void> Application::start_node() {
   if (member) {
     const ClusterEnvironment environment{
         .disk = *disk_, .clock = clock_, .random = *random_, .loops = *loops_, .log = log_, .traffic = traffic_};
-    HANSA_TRY(cluster_, ClusterParts::open(environment, config_, join_, stop));
+    HANSA_TRY(cluster_, ClusterBootstrap::open(environment, config_, join_, stop));
     cluster_->give(ports);
     options.cluster = cluster_->options();
   }
@@ -253,13 +253,13 @@ Result<void> Application::listen() {
   return {};
 }
 
-Result<void> Application::open_doors() {
+Result<void> Application::open_admin_socket() {
   control_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
-  control_services_ = std::make_unique<ControlServices>(ControlServices{
+  control_services_ = std::make_unique<AdminServices>(AdminServices{
       .node = *node_, .clock = clock_, .log = log_, .cluster = [this](std::string verb, std::string argument) {
         return cluster_command(std::move(verb), std::move(argument));
       }});
-  auto control = ControlSocket::open(config_.storage.root);
+  auto control = AdminSocket::open(config_.storage.root);
   if (!control) {  // not every file system has such files
     log_.error("hansa scrub, gc and cluster cannot ask this server", {{"error", control.error().message}});
     return {};
@@ -443,19 +443,19 @@ void Application::run() {
   }
   ::close(signals);
   say("STOPPING=1");
-  if (delay) stand_aside();
+  if (delay) begin_shutdown();
   log_.info("shutting down: requests under way may finish", {});
 }
 
 // Everything is answered for a while, but /readyz says no: balancers find out before a connection is refused (P12).
 // Another signal ends it.
-void Application::stand_aside() {
+void Application::begin_shutdown() {
   const io::Duration delay = config_.cluster.stop_delay;
   if (!cluster_ || delay == io::Duration::zero() || node_->status().members_alive < 2) return;
   log_.info("stopping soon: /readyz says no, requests are still taken",
             {{"cluster.stopDelay", config::format_duration(delay)}});
   ready_ = false;
-  node_->stand_aside();
+  node_->begin_shutdown();
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(delay);
   const timespec limit{.tv_sec = seconds.count(), .tv_nsec = (delay - seconds).count()};
   sigset_t set;
@@ -466,7 +466,7 @@ void Application::stand_aside() {
 
 void Application::stop() {
   ready_ = false;
-  if (node_) node_->stand_aside();  // the other members redirect nobody here any more
+  if (node_) node_->begin_shutdown();  // the other members redirect nobody here any more
   if (server_) server_->stop();
   listening_ = nullptr;
   control_.reset();

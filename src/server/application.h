@@ -13,16 +13,16 @@
 #include <string>
 
 #include "auth/basic_authenticator.h"
-#include "http/server.h"
+#include "http/server/server.h"
 #include "io/asio/event_loops.h"
 #include "io/disk.h"
 #include "io/scope.h"
 #include "io/traffic.h"
 #include "metrics/server_metrics.h"
 #include "node/node.h"
-#include "server/cluster_parts.h"
-#include "server/config/config.h"
-#include "server/control.h"
+#include "server/cluster_bootstrap.h"
+#include "config/config.h"
+#include "admin/admin_socket.h"
 #include "server/log.h"
 #include "server/open_files.h"
 #include "server/watch.h"
@@ -54,9 +54,9 @@ class Application {
   bool start_is_to_stop();
   Result<void> import_layouts();
   Result<void> listen();
-  Result<void> open_doors();
+  Result<void> open_admin_socket();
   metrics::NodeNumbers numbers();
-  void stand_aside();
+  void begin_shutdown();
   void say(std::string_view state);  // to the service manager
   void reload();
   void reopen_logs();
@@ -74,7 +74,7 @@ class Application {
   io::Traffic traffic_;
   std::unique_ptr<io::asio::EventLoops> loops_;
   std::string join_;
-  std::unique_ptr<ClusterParts> cluster_;  // null: a single node
+  std::unique_ptr<ClusterBootstrap> cluster_;  // null: a single node
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<auth::BasicAuthenticator> authenticator_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;
@@ -83,8 +83,8 @@ class Application {
   std::unique_ptr<http::Server> server_;
   std::atomic<http::Server*> listening_ = nullptr;  // for the metrics, which are older
   std::unique_ptr<io::TaskScope> control_scope_;
-  std::unique_ptr<ControlServices> control_services_;
-  std::unique_ptr<ControlSocket> control_;
+  std::unique_ptr<AdminServices> control_services_;
+  std::unique_ptr<AdminSocket> control_;
   std::unique_ptr<FileWatch> watch_;
 };
 

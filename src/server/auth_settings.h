@@ -5,7 +5,7 @@
 
 #include "auth/basic_authenticator.h"
 #include "base/log.h"
-#include "server/config/config.h"
+#include "config/config.h"
 
 namespace hansa::server {
 

@@ -25,7 +25,7 @@ std::string_view level_name(LogLevel level) {
   return "info";
 }
 
-// From the project's folder on: "src/node/node.cc".
+// From the project's directory on: "src/node/node.cc".
 std::string_view short_path(std::string_view path) {
   const std::size_t at = path.rfind("/src/");
   return at == std::string_view::npos ? path : path.substr(at + 1);
@@ -113,7 +113,7 @@ ServerLog::~ServerLog() = default;
 Result<void> ServerLog::reopen() {
   if (options_.file.empty()) return {};
   HANSA_TRY(auto fresh, open_sink(options_));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   sink_ = std::move(fresh);
   return {};
 }
@@ -148,7 +148,7 @@ std::string ServerLog::text_line(LogLevel level, std::string_view message, LogFi
 void ServerLog::write(LogLevel level, std::string_view message, LogFields fields, const std::source_location& where) {
   const std::string line = options_.text ? text_line(level, message, fields) : json_line(level, message, fields, where);
   const spdlog::details::log_msg record({}, spdlog::level::info, line);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   try {
     sink_->log(record);
     sink_->flush();

@@ -8,12 +8,12 @@
 
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "base/log.h"
 #include "base/result.h"
 #include "io/clock.h"
+#include "base/mutex.h"
 
 namespace spdlog::sinks {
 class sink;
@@ -50,7 +50,7 @@ class ServerLog final : public Logger {
   io::Clock& clock_;
   const LogOptions options_;
   std::atomic<LogLevel> level_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::shared_ptr<spdlog::sinks::sink> sink_;
 };
 

@@ -17,14 +17,14 @@ namespace {
 class Log : public testing::Test {
  protected:
   void SetUp() override {
-    folder = testing::TempDir() + "hansa-log-" + testing::UnitTest::GetInstance()->current_test_info()->name();
-    std::filesystem::remove_all(folder);
-    std::filesystem::create_directories(folder);
+    directory = testing::TempDir() + "hansa-log-" + testing::UnitTest::GetInstance()->current_test_info()->name();
+    std::filesystem::remove_all(directory);
+    std::filesystem::create_directories(directory);
   }
-  void TearDown() override { std::filesystem::remove_all(folder); }
+  void TearDown() override { std::filesystem::remove_all(directory); }
 
   std::vector<std::string> lines(const std::string& name) const {
-    std::ifstream file(folder + "/" + name);
+    std::ifstream file(directory + "/" + name);
     std::vector<std::string> out;
     for (std::string line; std::getline(file, line);) out.push_back(line);
     return out;
@@ -32,11 +32,11 @@ class Log : public testing::Test {
 
   sim::World world;
   sim::SimClock clock{world, "node"};
-  std::string folder;
+  std::string directory;
 };
 
 TEST_F(Log, lines_are_json_in_zots_shape) {
-  auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = folder + "/log", .text = false});
+  auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = false});
   log->debug("not shown");
   log->warn("a \"quoted\"\nmessage",
             {{"text", std::string("b\xFFz")}, {"number", 7}, {"flag", true}, {"ratio", 0.5}, {"path", "/v2/"}});
@@ -54,7 +54,7 @@ TEST_F(Log, lines_are_json_in_zots_shape) {
   EXPECT_THAT(json["caller"].get<std::string>(), testing::StartsWith("src/server/log_test.cc:"));
   EXPECT_THAT(json["time"].get<std::string>(), testing::EndsWith("Z"));
   struct stat info{};
-  ASSERT_EQ(::stat((folder + "/log").c_str(), &info), 0);
+  ASSERT_EQ(::stat((directory + "/log").c_str(), &info), 0);
   EXPECT_EQ(info.st_mode & 0777U, 0600U);
 }
 
@@ -64,7 +64,7 @@ TEST_F(Log, times_are_rfc3339_with_nanoseconds) {
 }
 
 TEST_F(Log, text_is_for_people) {
-  auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = folder + "/log", .text = true});
+  auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = true});
   log->info("serving", {{"root", "/a b"}, {"port", 5000}});
   EXPECT_THAT(lines("log").at(0), testing::HasSubstr("INFO  serving  root=\"/a b\"  port=5000"));
 }
@@ -72,7 +72,7 @@ TEST_F(Log, text_is_for_people) {
 TEST_F(Log, what_a_client_sent_does_nothing_to_a_terminal) {
   const std::string evil = "\x1B[2J\xC2\x9B[31m\x7F\r\n\xE2\x80\xAE\xFF";  // escapes of both kinds, breaks, a reversal
   for (const bool text : {true, false}) {
-    auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = folder + "/log", .text = text});
+    auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = text});
     log->info("HTTP API", {{"path", evil}});
   }
   const auto written = lines("log");
@@ -82,11 +82,11 @@ TEST_F(Log, what_a_client_sent_does_nothing_to_a_terminal) {
 }
 
 TEST_F(Log, the_level_changes_and_a_rotated_file_is_opened_anew) {
-  auto log = *ServerLog::open(clock, {.level = LogLevel::error, .file = folder + "/log", .text = false});
+  auto log = *ServerLog::open(clock, {.level = LogLevel::error, .file = directory + "/log", .text = false});
   log->info("one");
   log->set_level(LogLevel::info);
   log->info("two");
-  std::filesystem::rename(folder + "/log", folder + "/old");
+  std::filesystem::rename(directory + "/log", directory + "/old");
   ASSERT_TRUE(log->reopen());
   log->info("three");
   EXPECT_EQ(lines("old").size(), 1U);
@@ -94,10 +94,10 @@ TEST_F(Log, the_level_changes_and_a_rotated_file_is_opened_anew) {
 }
 
 TEST_F(Log, a_file_that_cannot_be_opened_is_named) {
-  std::ofstream(folder + "/file") << "not a folder";
-  const auto log = ServerLog::open(clock, {.level = LogLevel::info, .file = folder + "/file/log", .text = false});
+  std::ofstream(directory + "/file") << "not a directory";
+  const auto log = ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/file/log", .text = false});
   ASSERT_FALSE(log);
-  EXPECT_THAT(log.error().message, testing::HasSubstr(folder + "/file/log"));
+  EXPECT_THAT(log.error().message, testing::HasSubstr(directory + "/file/log"));
 }
 
 }  // namespace

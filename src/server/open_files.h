@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/log.h"
-#include "server/config/limits.h"
+#include "config/limits.h"
 
 namespace hansa::server {
 

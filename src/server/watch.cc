@@ -29,22 +29,22 @@ void FileWatch::add(const std::vector<std::string>& files) {
   for (const auto& file : files) {
     if (file.empty()) continue;
     if (!files_.contains(file)) files_.emplace(file, state_of(file));
-    // The file itself: it may be mounted there by itself, so that its folder tells nothing of it.
+    // The file itself: it may be mounted there by itself, so that its directory tells nothing of it.
     constexpr std::uint32_t own_events = IN_CLOSE_WRITE | IN_DELETE_SELF | IN_MOVE_SELF;
     static_cast<void>(::inotify_add_watch(descriptor_, file.c_str(), own_events));
-    add_folder(file);
+    add_directory(file);
     std::error_code error;
     const auto target = std::filesystem::canonical(file, error);  // behind links
-    if (!error && target != file) add_folder(target);
+    if (!error && target != file) add_directory(target);
   }
 }
 
-void FileWatch::add_folder(const std::filesystem::path& file) {
+void FileWatch::add_directory(const std::filesystem::path& file) {
   names_.insert(file.filename().string());
-  const std::string folder = file.has_parent_path() ? file.parent_path().string() : ".";
+  const std::string directory = file.has_parent_path() ? file.parent_path().string() : ".";
   constexpr std::uint32_t events = IN_CLOSE_WRITE | IN_MOVED_TO | IN_CREATE | IN_DELETE;
-  // Also where the name was watched before: it may be another folder's now. The same one is watched once.
-  static_cast<void>(::inotify_add_watch(descriptor_, folder.c_str(), events));
+  // Also where the name was watched before: it may be another directory's now. The same one is watched once.
+  static_cast<void>(::inotify_add_watch(descriptor_, directory.c_str(), events));
 }
 
 FileWatch::State FileWatch::state_of(const std::string& file) {

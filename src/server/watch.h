@@ -1,6 +1,6 @@
 // FileWatch: tells when one of some files may have changed: written, replaced by a rename, or moved under a symbolic
-// link as Kubernetes does. Watches their folders, so that a file that is gone and comes back is seen too, those that
-// links lead to, and the files themselves, which may be mounted where they are. Nothing tells of a link or a folder
+// link as Kubernetes does. Watches their directories, so that a file that is gone and comes back is seen too, those that
+// links lead to, and the files themselves, which may be mounted where they are. Nothing tells of a link or a directory
 // further up that is another now: look() now and then sees that.
 #pragma once
 
@@ -16,7 +16,7 @@ namespace hansa::server {
 
 class FileWatch {
  public:
-  // Folders that do not exist are left out. Where no inotify is left (descriptor() is -1), only look() tells.
+  // Directories that do not exist are left out. Where no inotify is left (descriptor() is -1), only look() tells.
   static std::unique_ptr<FileWatch> open();
   ~FileWatch();
   FileWatch(const FileWatch&) = delete;
@@ -25,7 +25,7 @@ class FileWatch {
   // Also watches these, new ones as they are now. Names that were added stay. Once more after every change: what stands
   // in a file's place is watched from then on.
   void add(const std::vector<std::string>& files);
-  // Readable when something happened in the folders; for poll().
+  // Readable when something happened in the directories; for poll().
   int descriptor() const { return descriptor_; }
   // Takes what has happened; true: one of the files may be another now.
   bool take();
@@ -41,11 +41,11 @@ class FileWatch {
     bool operator==(const State&) const = default;
   };
   static State state_of(const std::string& file);
-  void add_folder(const std::filesystem::path& file);
+  void add_directory(const std::filesystem::path& file);
   explicit FileWatch(int descriptor) : descriptor_(descriptor) {}
   const int descriptor_;
   std::map<std::string, State> files_;  // as they were at the last look
-  std::set<std::string> names_;         // without their folders
+  std::set<std::string> names_;         // without their directories
 };
 
 }  // namespace hansa::server

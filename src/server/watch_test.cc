@@ -14,37 +14,37 @@ namespace fs = std::filesystem;
 class Watch : public ::testing::Test {
  protected:
   void SetUp() override {
-    folder = fs::path(::testing::TempDir()) / ("watch-" + std::to_string(::getpid()));
-    fs::remove_all(folder);
+    directory = fs::path(::testing::TempDir()) / ("watch-" + std::to_string(::getpid()));
+    fs::remove_all(directory);
     write("1/users", "one");
     write("2/users", "two");
-    fs::create_directory_symlink("1", folder / "current");
+    fs::create_directory_symlink("1", directory / "current");
     watch = FileWatch::open();
-    watch->add({folder / "current/users"});
+    watch->add({directory / "current/users"});
   }
-  void TearDown() override { fs::remove_all(folder); }
+  void TearDown() override { fs::remove_all(directory); }
   void write(const std::string& name, const std::string& text) const {
-    fs::create_directories((folder / name).parent_path());
-    std::ofstream(folder / name) << text;
+    fs::create_directories((directory / name).parent_path());
+    std::ofstream(directory / name) << text;
   }
-  fs::path folder;
+  fs::path directory;
   std::unique_ptr<FileWatch> watch;
 };
 
 TEST_F(Watch, ALookSeesThatALinkFurtherUpLeadsElsewhere) {
   EXPECT_FALSE(watch->look());
-  fs::create_directory_symlink("2", folder / "next");
-  fs::rename(folder / "next", folder / "current");
+  fs::create_directory_symlink("2", directory / "next");
+  fs::rename(directory / "next", directory / "current");
   EXPECT_FALSE(watch->take());
   EXPECT_TRUE(watch->look());
   EXPECT_FALSE(watch->look());
 }
 
-TEST_F(Watch, AFolderThatWasMadeAnewIsWatchedOnceItsFilesAreAddedAgain) {
-  fs::remove_all(folder / "1");
+TEST_F(Watch, ADirectoryThatWasMadeAnewIsWatchedOnceItsFilesAreAddedAgain) {
+  fs::remove_all(directory / "1");
   EXPECT_TRUE(watch->look());
-  fs::create_directory(folder / "1");
-  watch->add({folder / "current/users"});
+  fs::create_directory(directory / "1");
+  watch->add({directory / "current/users"});
   watch->take();
   write("1/users", "new");
   EXPECT_TRUE(watch->take());

@@ -4,8 +4,8 @@
 #include "api/distribution/handlers.h"
 #include "api/distribution/pull_span.h"
 #include "api/distribution/reader_source.h"
-#include "http/range.h"
-#include "http/text.h"
+#include "http/protocol/range.h"
+#include "http/protocol/text.h"
 
 namespace hansa::api::distribution {
 namespace {
@@ -36,7 +36,7 @@ http::FileBody file_body(const std::shared_ptr<blob::BlobReader>& reader, std::u
   http::FileBody body{
       .descriptor = reader->descriptor(), .offset = offset, .length = length, .keep = reader, .prepare = {}};
   constexpr std::uint64_t soon = 64 * KiB;
-  if (reader->is_growing()) body.first_piece = soon;
+  if (reader->is_partial()) body.first_piece = soon;
   // What this process checked lately goes out without asking again.
   if (!reader->is_verified(offset, length)) {
     body.prepare = [reader](std::uint64_t at, std::uint64_t count) { return reader->verify(at, count); };
@@ -136,7 +136,7 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
 }
 
 // 307 keeps the method; nobody may keep the answer, for its ticket ends and the next request may go elsewhere.
-http::Response redirect(const Call& call, const registry::BlobElsewhere& to, const oci::Digest& digest) {
+http::Response redirect(const Call& call, const registry::BlobRedirect& to, const oci::Digest& digest) {
   http::Response response;
   response.status = 307;
   response.headers.add("Location", to.url + blob_path(call.repository, digest) + "?ticket=" + to.ticket);

@@ -1,6 +1,6 @@
 #include "api/distribution/common.h"
 
-#include "http/text.h"
+#include "http/protocol/text.h"
 
 namespace hansa::api::distribution {
 namespace {

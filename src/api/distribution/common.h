@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "http/message.h"
+#include "http/protocol/message.h"
 #include "metrics/server_metrics.h"
 #include "oci/digest.h"
 #include "oci/name.h"

@@ -5,7 +5,7 @@
 #include "api/distribution/common.h"
 #include "api/distribution/handlers.h"
 #include "base/assert.h"
-#include "http/client_network.h"
+#include "http/server/client_network.h"
 #include "io/wait.h"
 
 namespace hansa::api::distribution {

@@ -3,8 +3,8 @@
 #include "api/api.h"
 #include "api/distribution/common.h"
 #include "api/distribution/handlers.h"
-#include "http/client_network.h"
-#include "http/text.h"
+#include "http/server/client_network.h"
+#include "http/protocol/text.h"
 
 namespace hansa::api::distribution {
 namespace {

@@ -1,6 +1,6 @@
 #include "api/distribution/pull_span.h"
 
-#include "http/range.h"
+#include "http/protocol/range.h"
 
 namespace hansa::api::distribution {
 

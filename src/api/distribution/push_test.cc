@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "api/distribution/distribution.h"
-#include "api/testing/bed.h"
+#include "api/testing/fixture.h"
 #include "api/testing/memory_registry.h"
 
 namespace hansa::api::distribution {
@@ -20,16 +20,16 @@ oci::Digest digest_of(std::string_view text) {
 
 class PushTest : public ::testing::Test {
  protected:
-  PushTest() { bed.set_routes(routes()); }
+  PushTest() { fixture.set_routes(routes()); }
   http::Response put(const std::string& target, const std::string& body, Fields fields = {}) {
-    return bed.send(Method::put, target, fields, body);
+    return fixture.send(Method::put, target, fields, body);
   }
   http::Response put_manifest(const std::string& reference, Fields more = {}) {
     more.emplace_back("Content-Type", std::string(oci::media_type::image_index));
     return put("/v2/r/manifests/" + reference, index, more);
   }
   http::Response post(const std::string& query = "", const std::string& body = "", const Fields& fields = {}) {
-    return bed.send(Method::post, "/v2/r/blobs/uploads/" + query, fields, body);
+    return fixture.send(Method::post, "/v2/r/blobs/uploads/" + query, fields, body);
   }
   void expect_session(const http::Response& response, int status, const std::string& range) {
     EXPECT_EQ(response.status, status) << text_of(response);
@@ -48,13 +48,13 @@ class PushTest : public ::testing::Test {
   const oci::Digest index_digest = digest_of(index);
   const std::string session = "/v2/r/blobs/uploads/s1";
   testing::MemoryRegistry registry;
-  testing::Bed bed{registry};
+  testing::Fixture fixture{registry};
 };
 
 TEST_F(PushTest, AManifestThatFindsNoMemoryIsRefusedForNow) {
-  auto services = bed.services();
+  auto services = fixture.services();
   services.bodies = std::make_shared<BodyMemory>(index.size());
-  bed.handler = make_handler(std::move(services), routes());
+  fixture.handler = make_handler(std::move(services), routes());
   expect_error(put_manifest("v1"), 429, "TOOMANYREQUESTS");
 }
 
@@ -118,9 +118,9 @@ TEST_F(PushTest, ManifestsOverTheLimitAre413AlsoWhenChunked) {
   const Fields type = {{"Content-Type", std::string(oci::media_type::image_index)}};
   const std::string big(oci::max_manifest_size + 1, ' ');
   expect_error(put("/v2/r/manifests/v1", big, type), 413, "MANIFEST_INVALID");
-  expect_error(bed.send(Method::put, "/v2/r/manifests/v1", type, big, true), 413, "MANIFEST_INVALID");
+  expect_error(fixture.send(Method::put, "/v2/r/manifests/v1", type, big, true), 413, "MANIFEST_INVALID");
   const std::string padded = index + std::string(oci::max_manifest_size - index.size(), ' ');
-  EXPECT_EQ(bed.send(Method::put, "/v2/r/manifests/v1", type, padded, true).status, 201);
+  EXPECT_EQ(fixture.send(Method::put, "/v2/r/manifests/v1", type, padded, true).status, 201);
 }
 
 TEST_F(PushTest, ConditionsReachTheRegistry) {
@@ -137,35 +137,35 @@ TEST_F(PushTest, ConditionsReachTheRegistry) {
 
 TEST_F(PushTest, DeletesAre202AndThen404) {
   put_manifest("v1");
-  EXPECT_EQ(bed.send(Method::del, "/v2/r/manifests/v1").status, 202);
-  expect_error(bed.send(Method::del, "/v2/r/manifests/v1"), 404, "MANIFEST_UNKNOWN");
-  EXPECT_EQ(bed.send(Method::del, "/v2/r/manifests/" + index_digest.text()).status, 202);
+  EXPECT_EQ(fixture.send(Method::del, "/v2/r/manifests/v1").status, 202);
+  expect_error(fixture.send(Method::del, "/v2/r/manifests/v1"), 404, "MANIFEST_UNKNOWN");
+  EXPECT_EQ(fixture.send(Method::del, "/v2/r/manifests/" + index_digest.text()).status, 202);
   post("?digest=" + digest_of("x").text(), "x");
   const std::string url = "/v2/r/blobs/" + digest_of("x").text();
-  EXPECT_EQ(bed.send(Method::del, url).status, 202);
-  expect_error(bed.send(Method::del, url), 404, "BLOB_UNKNOWN");
+  EXPECT_EQ(fixture.send(Method::del, url).status, 202);
+  expect_error(fixture.send(Method::del, url), 404, "BLOB_UNKNOWN");
   registry.failure = make_error(ErrorCode::referenced, Subject::blob, "an image needs it");
-  expect_error(bed.send(Method::del, url), 405, "DENIED");
+  expect_error(fixture.send(Method::del, url), 405, "DENIED");
 }
 
 TEST_F(PushTest, ASessionIsOpenedFedAndFinished) {
   expect_session(post(), 202, "0-0");
   const auto digest = digest_of("hello world");
-  expect_session(bed.send(Method::patch, session, {{"Content-Range", "0-4"}}, "hello"), 202, "0-4");
-  expect_session(bed.get(session), 204, "0-4");
-  expect_session(bed.send(Method::patch, session, {}, " wor", true), 202, "0-8");
+  expect_session(fixture.send(Method::patch, session, {{"Content-Range", "0-4"}}, "hello"), 202, "0-4");
+  expect_session(fixture.get(session), 204, "0-4");
+  expect_session(fixture.send(Method::patch, session, {}, " wor", true), 202, "0-8");
   // The rest with the closing PUT, without Content-Range.
   expect_created(put(session + "?digest=" + digest.text(), "ld"), digest);
   EXPECT_EQ(blob(digest), "hello world");
-  expect_error(bed.get(session), 404, "BLOB_UPLOAD_UNKNOWN");
+  expect_error(fixture.get(session), 404, "BLOB_UPLOAD_UNKNOWN");
 }
 
 TEST_F(PushTest, ChunksOutOfOrderAre416AndSayWhereTheSessionStands) {
   post();
-  bed.send(Method::patch, session, {}, "hello");
+  fixture.send(Method::patch, session, {}, "hello");
   const auto digest = digest_of("hello!");
   for (const std::string range : {"9-9", "0-0", "bytes 6-6/9", "5", "x-y", "6-5", "5-7", ""}) {
-    expect_session(bed.send(Method::patch, session, {{"Content-Range", range}}, "!"), 416, "0-4");
+    expect_session(fixture.send(Method::patch, session, {{"Content-Range", range}}, "!"), 416, "0-4");
     expect_session(put(session + "?digest=" + digest.text(), "!", {{"Content-Range", range}}), 416, "0-4");
   }
   expect_created(put(session + "?digest=" + digest.text(), "!", {{"Content-Range", "5-5"}}), digest);
@@ -173,7 +173,7 @@ TEST_F(PushTest, ChunksOutOfOrderAre416AndSayWhereTheSessionStands) {
 
 TEST_F(PushTest, ContentRangeInHttpsFormIsTakenToo) {
   post();
-  expect_session(bed.send(Method::patch, session, {{"Content-Range", "bytes 0-4/11"}}, "hello"), 202, "0-4");
+  expect_session(fixture.send(Method::patch, session, {{"Content-Range", "bytes 0-4/11"}}, "hello"), 202, "0-4");
 }
 
 TEST_F(PushTest, TheClosingPutNeedsOneGoodDigest) {
@@ -187,15 +187,15 @@ TEST_F(PushTest, TheClosingPutNeedsOneGoodDigest) {
 
 TEST_F(PushTest, ASessionCanBeCancelled) {
   post();
-  EXPECT_EQ(bed.send(Method::del, session).status, 204);
-  expect_error(bed.send(Method::del, session), 404, "BLOB_UPLOAD_UNKNOWN");
+  EXPECT_EQ(fixture.send(Method::del, session).status, 204);
+  expect_error(fixture.send(Method::del, session), 404, "BLOB_UPLOAD_UNKNOWN");
 }
 
 TEST_F(PushTest, AWholeBlobGoesInOnePost) {
   const auto digest = oci::Digest::compute(oci::Algorithm::sha512, as_bytes("blob"));
   expect_created(post("?digest=" + digest.text(), "blob", {{"Content-Type", "application/octet-stream"}}), digest);
   EXPECT_EQ(blob(digest), "blob");
-  expect_created(bed.send(Method::post, "/v2/r/blobs/uploads/?digest=" + digest.text(), {}, "blob", true), digest);
+  expect_created(fixture.send(Method::post, "/v2/r/blobs/uploads/?digest=" + digest.text(), {}, "blob", true), digest);
   expect_error(post("?digest=" + digest.text(), "other"), 400, "DIGEST_INVALID");
   expect_error(post("?digest=bad", "blob"), 400, "DIGEST_INVALID");
   expect_error(post("?digest=" + digest.text(), "blob", {{"Content-Type", "text/plain"}}), 415, "MANIFEST_INVALID");

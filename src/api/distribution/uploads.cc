@@ -2,7 +2,7 @@
 #include "api/distribution/common.h"
 #include "api/distribution/handlers.h"
 #include "api/spec_error.h"
-#include "http/text.h"
+#include "http/protocol/text.h"
 
 namespace hansa::api::distribution {
 namespace {

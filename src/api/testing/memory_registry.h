@@ -39,7 +39,7 @@ class MemoryRegistry final : public registry::Registry {
     std::map<oci::Digest, std::string> blobs;
     std::vector<registry::Referrer> referrers;
   };
-  std::optional<registry::BlobElsewhere> elsewhere;  // where every blob is sent from; empty: here
+  std::optional<registry::BlobRedirect> elsewhere;  // where every blob is sent from; empty: here
   registry::BlobPull asked;                          // by the last blob's request
   std::map<std::string, Repository> repositories;
   bool stale = false;  // of every answer that can be

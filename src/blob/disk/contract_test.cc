@@ -1,14 +1,14 @@
 // The promises of every BlobStore, on the real disk and on the simulated one.
-#include "blob/disk/rig_test.h"
+#include "blob/disk/testing/fixture.h"
 
 namespace hansa::blob::disk {
 namespace {
 
-using RealStore = StoreRig<sim::RealRig>;
+using RealStore = StoreHarness<sim::RealHarness>;
 INSTANTIATE_TYPED_TEST_SUITE_P(OnTheRealDisk, BlobStoreContract, RealStore);
 
 // Here any call of the disk on the event loop stops the test.
-class SimStore : public StoreRig<SimPorts> {
+class SimStore : public StoreHarness<SimPorts> {
  public:
   SimStore() { ports().sim_disk.forbid_on_loop(); }
 };

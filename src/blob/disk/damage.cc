@@ -22,11 +22,11 @@ io::Task<Result<void>> Store::scrub(oci::Digest digest) {
 
 struct Store::Scrubbing {
   Scrubbing(Store& by, oci::Digest of) : store(by), digest(std::move(of)), hasher(digest.algorithm()) {
-    const std::lock_guard guard(store.mutex_);
+    const MutexLock guard(store.mutex_);
     store.scrubbing_.insert(this);
   }
   ~Scrubbing() {
-    const std::lock_guard guard(store.mutex_);
+    const MutexLock guard(store.mutex_);
     store.scrubbing_.erase(this);
   }
   Scrubbing(const Scrubbing&) = delete;
@@ -48,7 +48,7 @@ io::Task<Result<void>> Store::scrub_on(io::Pool pool, oci::Digest digest) {
   auto done = co_await until_done(pool, std::move(step));
   if (done || done.error().code != ErrorCode::io || done.error().subject != Subject::blob) co_return done;
   const bool replaced = [&] {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     return scrubbing.replaced;
   }();
   if (!replaced) note_unreadable(digest);
@@ -81,9 +81,9 @@ Result<void> Store::take_hashed(Scrubbing& now) {
   const Hashed hashed{.sound = now.hasher.digest() == now.digest, .size = now.at, .sums = now.summer.sums()};
   bool moved = false;
   {
-    const std::lock_guard guard(lock_of(now.digest));
+    const MutexLock guard(lock_of(now.digest));
     const bool replaced = [&] {
-      const std::lock_guard inner(mutex_);
+      const MutexLock inner(mutex_);
       if (hashed.sound) unreadable_.erase(now.digest);
       return now.replaced;
     }();
@@ -108,7 +108,7 @@ Result<void> Store::take_hashed(Scrubbing& now) {
 
 // REQUIRES: the digest's lock is held.
 void Store::note_replaced_locked(const oci::Digest& digest) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   for (Scrubbing* one : scrubbing_) one->replaced = one->replaced || one->digest == digest;
 }
 
@@ -143,13 +143,13 @@ io::Task<Result<void>> Store::examine(oci::Digest digest) {
   io::TaskContext& context = co_await io::current_context();
   while (!context.cancelled()) {
     const bool first = [&] {
-      const std::lock_guard guard(mutex_);
+      const MutexLock guard(mutex_);
       return examined_.try_emplace(digest).second;
     }();
     if (first) {
       auto outcome = co_await scrub_on(io::Pool::disk, digest);
       const auto waiting = [&] {
-        const std::lock_guard guard(mutex_);
+        const MutexLock guard(mutex_);
         return std::move(examined_.extract(digest).mapped());
       }();
       for (const auto& one : waiting) one.complete(outcome);
@@ -157,7 +157,7 @@ io::Task<Result<void>> Store::examine(oci::Digest digest) {
     }
     const Result<void> ended = make_error(ErrorCode::cancelled, "cancelled while another request hashed a blob");
     auto wait = io::wait_for<Result<void>>([&](io::Completion<Result<void>> completion) -> io::Work {
-      const std::lock_guard guard(mutex_);
+      const MutexLock guard(mutex_);
       const auto under_way = examined_.find(digest);
       if (under_way == examined_.end()) completion.complete(ended);
       if (under_way != examined_.end()) under_way->second.push_back(completion);
@@ -200,7 +200,7 @@ io::Task<void> Store::look_into(oci::Digest digest, ErrorCode error, Part part) 
 // copy that anybody may count on.
 void Store::note_unreadable(const oci::Digest& digest) {
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     if (unreadable_.size() >= max_unreadable || !unreadable_.insert(digest).second) return;
   }
   log_.error("the disk gives errors for a blob; push it again to heal it", {{"digest", digest.text()}});
@@ -208,7 +208,7 @@ void Store::note_unreadable(const oci::Digest& digest) {
 }
 
 bool Store::is_unreadable(const oci::Digest& digest) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return unreadable_.contains(digest);
 }
 

@@ -64,18 +64,18 @@ Result<std::unique_ptr<DiskBlobStore>> DiskBlobStore::open(io::Disk& disk, io::C
 }
 
 Result<void> Store::prepare() {
-  for (const auto algorithm : all_algorithms) HANSA_CHECK(disk_.make_directories(layout_.algorithm_folder(algorithm)));
-  for (const auto& folder : {layout_.staging(), layout_.trash(), layout_.quarantine()}) {
-    HANSA_CHECK(disk_.make_directories(folder));
+  for (const auto algorithm : all_algorithms) HANSA_CHECK(disk_.make_directories(layout_.algorithm_directory(algorithm)));
+  for (const auto& directory : {layout_.staging(), layout_.trash(), layout_.quarantine()}) {
+    HANSA_CHECK(disk_.make_directories(directory));
   }
   // A process that was killed may have made them and not synced them.
   HANSA_CHECK(disk_.sync_directory(options_.root));
   HANSA_CHECK(disk_.sync_directory(layout_.blobs()));
-  for (const auto algorithm : all_algorithms) HANSA_CHECK(find_folders(algorithm));
+  for (const auto algorithm : all_algorithms) HANSA_CHECK(find_directories(algorithm));
   HANSA_TRY(const auto entries, disk_.list(layout_.staging()));
   for (const auto& entry : entries) {
     // Sidecars and small puts that a crash interrupted; sessions stay, and so does what is not of this store: in a root
-    // folder of zot, staging/ may hold repositories.
+    // directory of zot, staging/ may hold repositories.
     const bool left = entry.name.starts_with(put_prefix) || entry.name.ends_with(".crc");
     if (left && !entry.directory) HANSA_CHECK(disk_.remove(layout_.staged(entry.name)));
   }
@@ -85,12 +85,12 @@ Result<void> Store::prepare() {
 // ---- reading ----------------------------------------------------------------------------------------------------
 
 io::Task<Result<BlobInfo>> Store::stat(oci::Digest digest) {
-  const std::string folder = layout_.folder(digest);
+  const std::string directory = layout_.directory(digest);
   bool durable = false;  // its name, if it has one
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     if (unreadable_.contains(digest) || undurable_.contains(digest)) co_return no_blob(digest);
-    durable = synced_folders_.contains(folder);
+    durable = synced_directories_.contains(directory);
   }
   if (auto known = durable ? open_blobs_.find(digest) : nullptr) co_return BlobInfo{.size = known->size()};
   auto work = [this, digest]() -> Result<BlobInfo> {
@@ -98,13 +98,13 @@ io::Task<Result<BlobInfo>> Store::stat(oci::Digest digest) {
     if (info) {
       // It may be on its way: in, with a name that is not durable yet, or out, by a sweep that looked at what is named
       // before the caller did. Who finds nothing waits for nobody.
-      const std::lock_guard guard(lock_of(digest));
+      const MutexLock guard(lock_of(digest));
       info = disk_.info(layout_.file(digest));
     }
     if (!info && info.error().code == ErrorCode::not_found) return no_blob(digest);
     if (!info) return info.error();
     // A process that was killed may not have synced the name, and whoever asks may tell the cluster of this copy.
-    HANSA_CHECK(sync_folder(digest));
+    HANSA_CHECK(sync_directory(digest));
     return BlobInfo{.size = info->size};
   };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
@@ -127,7 +127,7 @@ io::Task<Result<std::shared_ptr<BlobReader>>> Store::open(oci::Digest digest) {
 
 Result<std::shared_ptr<OpenBlob>> Store::open_now(const oci::Digest& digest, Unsummed unsummed) {
   auto opened = [&] {
-    const std::lock_guard guard(lock_of(digest));
+    const MutexLock guard(lock_of(digest));
     return open_locked(digest, unsummed);
   }();
   if (opened) return opened;
@@ -175,7 +175,7 @@ Result<std::shared_ptr<OpenBlob>> Store::rebuild_locked(const oci::Digest& diges
     log_.warn("cannot write the checksums of a blob", {{"digest", digest.text()}, {"error", written.error().message}});
   }
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     unreadable_.erase(digest);
   }
   auto blob = std::make_shared<OpenBlob>(digest, std::move(file), hashed.size, hashed.sums);
@@ -328,19 +328,19 @@ Result<Receipt> Store::put_now(const oci::Digest& digest, const std::string& con
 
 bool Store::is_believed(const oci::Digest& digest) {
   if (!unchecked_) return true;
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return believed_.contains(digest);
 }
 
 void Store::believe(const oci::Digest& digest) {
   if (!unchecked_) return;
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (believed_.size() < max_believed) believed_.insert(digest);
 }
 
 void Store::believe_all() {
   unchecked_ = false;
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   believed_.clear();
 }
 
@@ -355,15 +355,15 @@ io::Task<Result<Receipt>> Store::renew_receipt(oci::Digest digest) {
 }
 
 Result<Receipt> Store::renew_now(const oci::Digest& digest) {
-  const std::lock_guard guard(lock_of(digest));
+  const MutexLock guard(lock_of(digest));
   auto info = disk_.info(layout_.file(digest));
   if (!info && info.error().code == ErrorCode::not_found) return no_blob(digest);
   if (!info) return info.error();
   if (is_unreadable(digest)) return no_blob(digest);
   // The file was fsynced before it got this name, but a process that was killed may not have synced the name.
-  HANSA_CHECK(sync_folder(digest));
+  HANSA_CHECK(sync_directory(digest));
   {
-    const std::lock_guard inner(mutex_);
+    const MutexLock inner(mutex_);
     if (undurable_.contains(digest)) {
       return make_error(ErrorCode::io, Subject::blob,
                         "the name of " + digest.text() + " could not be made durable; push the blob again");

@@ -51,7 +51,7 @@ struct DiskStoreOptions {
 
 class DiskBlobStore : public BlobStore, public BlobMaintenance {
  public:
-  // Makes the folders and removes what an interrupted write left. Blocks; call at start-up.
+  // Makes the directories and removes what an interrupted write left. Blocks; call at start-up.
   static Result<std::unique_ptr<DiskBlobStore>> open(io::Disk& disk, io::Clock& clock, io::Random& random, Logger& log,
                                                      DiskStoreOptions options);
   using BlobStore::open;

@@ -21,57 +21,57 @@ Result<void> check_named(DiskStaged& staged) {
 
 }  // namespace
 
-// Once per process: of a folder that was there at the start only the names in it may be undurable (sync_folder).
-Result<void> Store::make_folder(const oci::Digest& digest) {
-  const std::string folder = layout_.folder(digest);
+// Once per process: of a directory that was there at the start only the names in it may be undurable (sync_directory).
+Result<void> Store::make_directory(const oci::Digest& digest) {
+  const std::string directory = layout_.directory(digest);
   {
-    const std::lock_guard guard(mutex_);
-    if (folders_.contains(folder)) return {};
+    const MutexLock guard(mutex_);
+    if (directories_.contains(directory)) return {};
   }
-  const std::lock_guard making(making_folders_);
+  const MutexLock making(making_directories_);
   // One that is there may be of a try whose sync failed.
-  const bool is_there = disk_.info(folder).has_value();
-  HANSA_CHECK(is_there ? disk_.sync_directory(layout_.algorithm_folder(digest.algorithm()))
-                       : disk_.make_directories(folder));
-  const std::lock_guard guard(mutex_);
-  folders_.insert(folder);
+  const bool is_there = disk_.info(directory).has_value();
+  HANSA_CHECK(is_there ? disk_.sync_directory(layout_.algorithm_directory(digest.algorithm()))
+                       : disk_.make_directories(directory));
+  const MutexLock guard(mutex_);
+  directories_.insert(directory);
   return {};
 }
 
 // A process that was killed may have made some and not synced them.
-Result<void> Store::find_folders(oci::Algorithm algorithm) {
-  const std::string above = layout_.algorithm_folder(algorithm);
+Result<void> Store::find_directories(oci::Algorithm algorithm) {
+  const std::string above = layout_.algorithm_directory(algorithm);
   HANSA_TRY(const auto there, disk_.list(above));
   if (there.empty()) return {};
   HANSA_CHECK(disk_.sync_directory(above));
-  const std::lock_guard guard(mutex_);
-  for (const auto& entry : there) folders_.insert(above + "/" + entry.name);
+  const MutexLock guard(mutex_);
+  for (const auto& entry : there) directories_.insert(above + "/" + entry.name);
   return {};
 }
 
-// Makes the names in the digest's folder durable, once per process: those that a killed process made as well.
-Result<void> Store::sync_folder(const oci::Digest& digest) {
-  const std::string folder = layout_.folder(digest);
+// Makes the names in the digest's directory durable, once per process: those that a killed process made as well.
+Result<void> Store::sync_directory(const oci::Digest& digest) {
+  const std::string directory = layout_.directory(digest);
   std::uint64_t unsynced = 0;
   {
-    const std::lock_guard guard(mutex_);
-    if (synced_folders_.contains(folder)) return {};
+    const MutexLock guard(mutex_);
+    if (synced_directories_.contains(directory)) return {};
     unsynced = unsynced_names_;
   }
-  HANSA_CHECK(disk_.sync_directory(folder));
-  note_synced(folder, unsynced);
+  HANSA_CHECK(disk_.sync_directory(directory));
+  note_synced(directory, unsynced);
   return {};
 }
 
 // `unsynced` as it was before the sync: a name that came since may not be durable.
-void Store::note_synced(const std::string& folder, std::uint64_t unsynced) {
-  const std::lock_guard guard(mutex_);
-  if (unsynced == unsynced_names_) synced_folders_.insert(folder);
+void Store::note_synced(const std::string& directory, std::uint64_t unsynced) {
+  const MutexLock guard(mutex_);
+  if (unsynced == unsynced_names_) synced_directories_.insert(directory);
 }
 
 void Store::note_unsynced_name(const oci::Digest& digest) {
-  const std::lock_guard guard(mutex_);
-  synced_folders_.erase(layout_.folder(digest));
+  const MutexLock guard(mutex_);
+  synced_directories_.erase(layout_.directory(digest));
   ++unsynced_names_;
 }
 
@@ -122,7 +122,7 @@ Result<Receipt> Store::install(DiskStaged& staged, const oci::Digest& digest) {
   HANSA_CHECK(staged.settle());
   HANSA_CHECK(check_named(staged));
   const ChunkSums sums = staged.sums();
-  HANSA_CHECK(make_folder(digest));
+  HANSA_CHECK(make_directory(digest));
   auto synced = sync_staged(staged, digest, sums);
   Result<Receipt> receipt = synced ? install_locked(staged, digest, sums) : Result<Receipt>(synced.error());
   if (!receipt) {
@@ -146,7 +146,7 @@ void Store::name_sidecar(const std::string& id, const oci::Digest& digest) {
 Result<Receipt> Store::install_locked(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums) {
   HANSA_CHECK(check_named(staged));
   const std::uint64_t unsynced = unsynced_names_;
-  const std::lock_guard guard(lock_of(digest));
+  const MutexLock guard(lock_of(digest));
   const bool named_before = disk_.info(layout_.file(digest)).has_value();
   // Over whatever was there: it may be rotten. Until here the upload is as it was and may be tried again.
   const bool keep = mutant(Mutant::corrupt_file_kept) && named_before;
@@ -157,7 +157,7 @@ Result<Receipt> Store::install_locked(DiskStaged& staged, const oci::Digest& dig
   open_blobs_.drop(digest);
   // Without them the next open() hashes the file; those that lie there already are of the same bytes.
   if (has_sidecar(size)) name_sidecar(staged.id(), digest);
-  auto synced = mutant(Mutant::no_directory_sync) ? Result<void>{} : disk_.sync_directory(layout_.folder(digest));
+  auto synced = mutant(Mutant::no_directory_sync) ? Result<void>{} : disk_.sync_directory(layout_.directory(digest));
   if (!synced) {
     give_up_name_locked(digest, named_before);
     return std::move(synced).error().with_context("the blob's name could not be made durable");
@@ -167,32 +167,32 @@ Result<Receipt> Store::install_locked(DiskStaged& staged, const oci::Digest& dig
   if (staged.is_cached()) blob->mark_verified(clock_.boot());
   open_blobs_.insert(std::move(blob));
   {
-    const std::lock_guard inner(mutex_);
+    const MutexLock inner(mutex_);
     undurable_.erase(digest);
     unreadable_.erase(digest);
   }
-  note_synced(layout_.folder(digest), unsynced);
+  note_synced(layout_.directory(digest), unsynced);
   believe(digest);
   return receipt_locked(digest);
 }
 
-// The folder's fsync failed: the name may go at the next power cut, so nobody may count on it.
+// The directory's fsync failed: the name may go at the next power cut, so nobody may count on it.
 void Store::give_up_name_locked(const oci::Digest& digest, bool named_before) {
   note_unsynced_name(digest);
   // A blob that had a durable name keeps one: whichever file a power cut leaves, its bytes are fsynced.
   if (named_before) return;
   const std::string to = layout_.quarantined(digest, unsynced_name + random_.hex(4));
   const auto moved = disk_.rename(layout_.file(digest), to);
-  log_.error("the fsync of a folder failed; the new blob is given up",
+  log_.error("the fsync of a directory failed; the new blob is given up",
              {{"digest", digest.text()}, {"path", moved ? to : layout_.file(digest)}});
   if (moved) return;
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   undurable_.insert(digest);
 }
 
 Receipt Store::receipt_locked(const oci::Digest& digest) {
   const TickNumber tick = options_.current_tick();
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (tick > pruned_at_) {
     // Only the last two ticks' receipts hold a sweep back.
     std::erase_if(receipts_, [tick](const auto& entry) { return entry.second + 2 < tick; });
@@ -229,9 +229,9 @@ Result<bool> Store::quarantine_locked(const oci::Digest& digest) {
   }
   // Without a blob its sums are only litter, and a name that comes back after a power cut is found damaged again.
   const auto removed = disk_.remove(layout_.sidecar(digest));
-  const auto synced = disk_.sync_directory(layout_.folder(digest));
+  const auto synced = disk_.sync_directory(layout_.directory(digest));
   if (!removed || !synced) {
-    log_.warn("after a quarantine", {{"sums removed", removed.has_value()}, {"folder synced", synced.has_value()}});
+    log_.warn("after a quarantine", {{"sums removed", removed.has_value()}, {"directory synced", synced.has_value()}});
   }
   return true;
 }

@@ -9,15 +9,15 @@ io::Task<Result<std::uint64_t>> Store::link_all(std::string root) {
   io::TaskContext& context = co_await io::current_context();
   std::uint64_t count = 0;
   for (const auto algorithm : all_algorithms) {
-    const std::string from = layout_.algorithm_folder(algorithm);
-    const std::string to = there.algorithm_folder(algorithm);
+    const std::string from = layout_.algorithm_directory(algorithm);
+    const std::string to = there.algorithm_directory(algorithm);
     auto look = [this, &from] { return disk_.list(from); };
-    HANSA_CO_TRY(const auto folders, co_await io::blocking(io::Pool::upkeep, std::move(look)));
-    for (const auto& folder : folders) {
-      if (!folder.directory) continue;
+    HANSA_CO_TRY(const auto directories, co_await io::blocking(io::Pool::upkeep, std::move(look)));
+    for (const auto& directory : directories) {
+      if (!directory.directory) continue;
       if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "the node stops");
-      auto link = [this, source = from + "/" + folder.name, target = to + "/" + folder.name] {
-        return link_folder(source, target);
+      auto link = [this, source = from + "/" + directory.name, target = to + "/" + directory.name] {
+        return link_directory(source, target);
       };
       HANSA_CO_TRY(const std::uint64_t linked, co_await io::blocking(io::Pool::upkeep, std::move(link)));
       count += linked;
@@ -26,7 +26,7 @@ io::Task<Result<std::uint64_t>> Store::link_all(std::string root) {
   co_return count;
 }
 
-Result<std::uint64_t> Store::link_folder(const std::string& from, const std::string& to) {
+Result<std::uint64_t> Store::link_directory(const std::string& from, const std::string& to) {
   HANSA_CHECK(disk_.make_directories(to));
   HANSA_TRY(const auto entries, disk_.list(from));
   std::uint64_t count = 0;

@@ -1,4 +1,4 @@
-// What upkeep does with the store: lists, sweeps, the trash. What is wrong with one file or folder is logged and does
+// What upkeep does with the store: lists, sweeps, the trash. What is wrong with one file or directory is logged and does
 // not keep the others from it.
 #include <algorithm>
 #include <set>
@@ -23,12 +23,12 @@ Result<std::vector<StoredBlob>> Store::list_now(const std::optional<oci::Digest>
   std::vector<StoredBlob> found;
   for (const auto algorithm : all_algorithms) {
     if (after && algorithm < after->algorithm()) continue;
-    HANSA_TRY(const auto folders, disk_.list(layout_.algorithm_folder(algorithm)));
+    HANSA_TRY(const auto directories, disk_.list(layout_.algorithm_directory(algorithm)));
     const bool inside = after && after->algorithm() == algorithm;
     const std::string first = inside ? after->hex().substr(0, 2) : "";
-    for (const auto& folder : folders) {
-      if (!folder.directory || folder.name < first) continue;
-      list_folder(algorithm, folder.name, after, found);
+    for (const auto& directory : directories) {
+      if (!directory.directory || directory.name < first) continue;
+      list_directory(algorithm, directory.name, after, found);
       if (found.size() >= limit) return found;
     }
   }
@@ -45,19 +45,19 @@ void Store::remove_stray_sidecars(oci::Algorithm algorithm, const std::string& p
     if (std::ranges::binary_search(entries, blob, {}, &io::DirectoryEntry::name)) continue;
     const auto digest = oci::Digest::parse(std::string(oci::to_string(algorithm)) + ":" + blob);
     if (!digest) continue;
-    const std::lock_guard guard(lock_of(*digest));
+    const MutexLock guard(lock_of(*digest));
     if (disk_.info(path + "/" + blob)) continue;  // it came meanwhile
     auto removed = disk_.remove(path + "/" + entry.name);
     if (!removed) log_.debug("a stray checksum file stays", {{"error", removed.error().message}});
   }
 }
 
-void Store::list_folder(oci::Algorithm algorithm, const std::string& folder, const std::optional<oci::Digest>& after,
+void Store::list_directory(oci::Algorithm algorithm, const std::string& directory, const std::optional<oci::Digest>& after,
                         std::vector<StoredBlob>& out) {
-  const std::string path = layout_.algorithm_folder(algorithm) + "/" + folder;
+  const std::string path = layout_.algorithm_directory(algorithm) + "/" + directory;
   const auto entries = disk_.list(path);
   if (!entries) {
-    log_.error("a folder of blobs cannot be read; nothing in it is collected",
+    log_.error("a directory of blobs cannot be read; nothing in it is collected",
                {{"path", path}, {"error", entries.error().message}});
     ++unlisted_;
     return;
@@ -65,7 +65,7 @@ void Store::list_folder(oci::Algorithm algorithm, const std::string& folder, con
   remove_stray_sidecars(algorithm, path, *entries);
   for (const auto& entry : *entries) {
     auto digest = oci::Digest::parse(std::string(oci::to_string(algorithm)) + ":" + entry.name);
-    if (!digest || !entry.name.starts_with(folder) || (after && *digest <= *after)) continue;  // sidecars do not parse
+    if (!digest || !entry.name.starts_with(directory) || (after && *digest <= *after)) continue;  // sidecars do not parse
     auto info = disk_.info(path + "/" + entry.name);
     if (info) out.push_back({.digest = *digest, .size = info->size});
     if (info || info.error().code == ErrorCode::not_found) continue;
@@ -83,7 +83,7 @@ io::Task<std::vector<oci::Digest>> Store::absent(std::vector<oci::Digest> digest
   auto work = [this, &digests, &has_file] {
     std::erase_if(digests, [&](const oci::Digest& digest) {
       if (has_file(digest)) return true;
-      const std::lock_guard guard(lock_of(digest));
+      const MutexLock guard(lock_of(digest));
       if (has_file(digest)) return true;  // it came meanwhile
       open_blobs_.drop(digest);
       return false;
@@ -142,7 +142,7 @@ io::Task<Result<std::size_t>> Store::restore_trash() {
 
 Result<std::size_t> Store::restore_trash_now() {
   HANSA_TRY(const auto entries, disk_.list(layout_.trash()));
-  std::set<std::string> folders;
+  std::set<std::string> directories;
   std::size_t count = 0;
   for (const auto& entry : entries) {
     const auto digest = digest_of_trash(entry.name);
@@ -150,15 +150,15 @@ Result<std::size_t> Store::restore_trash_now() {
     HANSA_TRY(const bool moved, restore_one(entry.name, *digest));
     if (!moved) continue;
     ++count;
-    folders.insert(layout_.folder(*digest));
+    directories.insert(layout_.directory(*digest));
   }
-  for (const std::string& folder : folders) HANSA_CHECK(disk_.sync_directory(folder));
+  for (const std::string& directory : directories) HANSA_CHECK(disk_.sync_directory(directory));
   if (count > 0) HANSA_CHECK(disk_.sync_directory(layout_.trash()));
   return count;
 }
 
 Result<bool> Store::restore_one(const std::string& name, const oci::Digest& digest) {
-  const std::lock_guard guard(lock_of(digest));
+  const MutexLock guard(lock_of(digest));
   const auto there = disk_.info(layout_.file(digest));
   if (there) return false;
   if (there.error().code != ErrorCode::not_found) return there.error();
@@ -166,7 +166,7 @@ Result<bool> Store::restore_one(const std::string& name, const oci::Digest& dige
   if (!moved && moved.error().code == ErrorCode::not_found) return false;  // unlinked meanwhile
   if (!moved) return moved.error();
   note_replaced_locked(digest);
-  note_unsynced_name(digest);  // until restore_trash_now() has synced the folder, or whoever needs it before
+  note_unsynced_name(digest);  // until restore_trash_now() has synced the directory, or whoever needs it before
   receipt_locked(digest);
   return true;
 }
@@ -177,7 +177,7 @@ Result<bool> Store::restore_one(const std::string& name, const oci::Digest& dige
 Result<std::size_t> Store::sweep_now(const std::vector<oci::Digest>& digests,
                                      const std::function<bool(const oci::Digest&)>& unnamed) {
   std::size_t count = 0;
-  std::set<std::string> folders;
+  std::set<std::string> directories;
   for (const oci::Digest& digest : digests) {
     const auto moved = move_to_trash(digest, unnamed);
     if (!moved) {
@@ -187,23 +187,23 @@ Result<std::size_t> Store::sweep_now(const std::vector<oci::Digest>& digests,
     }
     if (!*moved) continue;
     ++count;
-    folders.insert(layout_.folder(digest));
+    directories.insert(layout_.directory(digest));
   }
   if (count > 0) HANSA_CHECK(disk_.sync_directory(layout_.trash()));
-  for (const std::string& folder : folders) HANSA_CHECK(disk_.sync_directory(folder));
+  for (const std::string& directory : directories) HANSA_CHECK(disk_.sync_directory(directory));
   return count;
 }
 
 Result<bool> Store::move_to_trash(const oci::Digest& digest, const std::function<bool(const oci::Digest&)>& unnamed) {
-  const std::lock_guard guard(lock_of(digest));
+  const MutexLock guard(lock_of(digest));
   const TickNumber tick = options_.current_tick();
   if (mutant(Mutant::sweep_by_wall_clock)) {  // receipts_ holds wall-clock times
-    const std::lock_guard inner(mutex_);
+    const MutexLock inner(mutex_);
     const auto written = receipts_.find(digest);
     const io::WallTime limit = clock_.wall() - std::chrono::seconds(1);
     if (written != receipts_.end() && io::WallTime(io::Duration(written->second)) > limit) return false;
   } else {
-    const std::lock_guard inner(mutex_);
+    const MutexLock inner(mutex_);
     // After a restore of the metadata: ticks that were lost come again.
     started_at_ = std::min(started_at_, tick);
     if (started_at_ + 2 > tick) return false;

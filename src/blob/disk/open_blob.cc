@@ -107,7 +107,7 @@ void OpenBlob::mark_verified(io::BootTime now) {
 }
 
 std::shared_ptr<OpenBlob> OpenBlobs::find(const oci::Digest& digest) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   const auto known = index_.find(digest);
   if (known == index_.end()) return nullptr;
   newest_first_.splice(newest_first_.begin(), newest_first_, known->second);
@@ -115,7 +115,7 @@ std::shared_ptr<OpenBlob> OpenBlobs::find(const oci::Digest& digest) {
 }
 
 void OpenBlobs::insert(std::shared_ptr<OpenBlob> blob) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (const auto known = index_.find(blob->digest()); known != index_.end()) drop_at(known->second);
   memory_ += blob->memory();
   newest_first_.push_front(std::move(blob));
@@ -126,7 +126,7 @@ void OpenBlobs::insert(std::shared_ptr<OpenBlob> blob) {
 }
 
 void OpenBlobs::drop(const oci::Digest& digest) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (const auto known = index_.find(digest); known != index_.end()) drop_at(known->second);
 }
 

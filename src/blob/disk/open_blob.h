@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <unordered_map>
 
 #include "base/result.h"
@@ -13,6 +12,7 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "oci/digest.h"
+#include "base/mutex.h"
 
 namespace hansa::blob::disk {
 
@@ -70,7 +70,7 @@ class OpenBlobs {
 
   std::size_t max_blobs_;
   std::size_t max_memory_;
-  std::mutex mutex_;
+  Mutex mutex_;
   List newest_first_;
   std::unordered_map<oci::Digest, List::iterator> index_;
   std::size_t memory_ = 0;

@@ -1,4 +1,4 @@
-// The implementation of DiskBlobStore; private to this folder. disk_store.cc has what requests use, maintenance.cc what
+// The implementation of DiskBlobStore; private to this directory. disk_store.cc has what requests use, maintenance.cc what
 // upkeep uses, install.cc how a name appears and disappears, link_all.cc second names for backups, damage.cc what
 // becomes of bytes that are not as they were.
 #pragma once
@@ -7,7 +7,6 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <span>
@@ -16,11 +15,12 @@
 
 #include "blob/disk/disk_store.h"
 #include "blob/disk/headroom.h"
-#include "blob/disk/layout.h"
+#include "blob/disk/blob_paths.h"
 #include "blob/disk/open_blob.h"
 #include "blob/disk/staged.h"
 #include "io/executor.h"
 #include "io/wait.h"
+#include "base/mutex.h"
 
 namespace hansa::blob::disk {
 
@@ -83,7 +83,7 @@ class Store final : public DiskBlobStore {
   }
 
  private:
-  Result<std::uint64_t> link_folder(const std::string& from, const std::string& to);  // how many blobs
+  Result<std::uint64_t> link_directory(const std::string& from, const std::string& to);  // how many blobs
   // What hashing a whole file tells.
   struct Hashed {
     bool sound = false;
@@ -91,7 +91,7 @@ class Store final : public DiskBlobStore {
     ChunkSums sums;
   };
 
-  std::mutex& lock_of(const oci::Digest& digest) { return locks_[std::hash<oci::Digest>{}(digest) % locks_.size()]; }
+  Mutex& lock_of(const oci::Digest& digest) { return locks_[std::hash<oci::Digest>{}(digest) % locks_.size()]; }
 
   // All of these are blocking work, on a pool's thread. "_locked": with the digest's lock held.
   // Null: it has no sound sums and is too large to be hashed in one piece.
@@ -110,10 +110,10 @@ class Store final : public DiskBlobStore {
                              const ChunkSums& sums);
 
   // install.cc
-  Result<void> make_folder(const oci::Digest& digest);
-  Result<void> find_folders(oci::Algorithm algorithm);
-  Result<void> sync_folder(const oci::Digest& digest);
-  void note_synced(const std::string& folder, std::uint64_t unsynced);
+  Result<void> make_directory(const oci::Digest& digest);
+  Result<void> find_directories(oci::Algorithm algorithm);
+  Result<void> sync_directory(const oci::Digest& digest);
+  void note_synced(const std::string& directory, std::uint64_t unsynced);
   void note_unsynced_name(const oci::Digest& digest);
   Result<Receipt> install(DiskStaged& staged, const oci::Digest& digest);
   Result<void> sync_staged(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums);
@@ -150,7 +150,7 @@ class Store final : public DiskBlobStore {
   Result<std::vector<StoredBlob>> list_now(const std::optional<oci::Digest>& after, std::size_t limit);
   void remove_stray_sidecars(oci::Algorithm algorithm, const std::string& path,
                              const std::vector<io::DirectoryEntry>& entries);
-  void list_folder(oci::Algorithm algorithm, const std::string& folder, const std::optional<oci::Digest>& after,
+  void list_directory(oci::Algorithm algorithm, const std::string& directory, const std::optional<oci::Digest>& after,
                    std::vector<StoredBlob>& out);
 
   io::Disk& disk_;
@@ -165,12 +165,12 @@ class Store final : public DiskBlobStore {
   std::atomic<bool> unchecked_;
   std::atomic<std::uint64_t> unlisted_ = 0;
 
-  std::mutex making_folders_;  // taken before mutex_
+  Mutex making_directories_;  // taken before mutex_
   // Per-digest locks, striped; only inside blocking work.
-  std::array<std::mutex, 1024> locks_;             // held over the fsync of a folder: few digests should share one
-  std::mutex mutex_;                               // of what follows; taken after a digest's lock
-  std::set<std::string> folders_;                  // that are there, durably
-  std::set<std::string> synced_folders_;           // all names in them are durable, also those of earlier processes
+  std::array<Mutex, 1024> locks_;             // held over the fsync of a directory: few digests should share one
+  Mutex mutex_;                               // of what follows; taken after a digest's lock
+  std::set<std::string> directories_;                  // that are there, durably
+  std::set<std::string> synced_directories_;           // all names in them are durable, also those of earlier processes
   std::set<oci::Digest> believed_;                 // hashed or written by this process, while others are unchecked
   std::atomic<std::uint64_t> unsynced_names_ = 0;  // how many came without that; changed under mutex_
   // Names whose fsync failed and that could not be taken back: they give no receipts.

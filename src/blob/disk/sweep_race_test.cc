@@ -2,7 +2,8 @@
 #include <chrono>
 #include <thread>
 
-#include "blob/disk/rig_test.h"
+#include "blob/disk/testing/fixture.h"
+#include "base/mutex.h"
 
 namespace hansa::blob::disk {
 namespace {
@@ -10,9 +11,9 @@ namespace {
 using namespace std::chrono_literals;
 
 // The node's view, as far as this race needs it: the tick and whether the blob is named. Commits compare the tick with
-// the receipt's in one step, as the catalogue does.
+// the receipt's in one step, as the catalog does.
 struct View {
-  std::mutex mutex;
+  Mutex mutex;
   TickNumber tick = 0;
   bool named = false;
   int commits = 0;
@@ -20,14 +21,14 @@ struct View {
   int lost = 0;
 
   bool commit(const Receipt& receipt) {
-    const std::lock_guard guard(mutex);
+    const MutexLock guard(mutex);
     if (receipt.tick + 1 < tick) return false;
     named = true;
     ++commits;
     return true;
   }
   bool unnamed() {
-    const std::lock_guard guard(mutex);
+    const MutexLock guard(mutex);
     return !named;
   }
 };
@@ -57,7 +58,7 @@ io::Task<void> push_and_delete(Race& race) {
     }
     (void)co_await io::sleep_for(race.pause());
     const auto seen = co_await race.store.renew_receipt(digest);
-    const std::lock_guard guard(race.view.mutex);
+    const MutexLock guard(race.view.mutex);
     if (race.view.named && !seen) ++race.view.lost;
     race.view.named = false;
   }
@@ -76,7 +77,7 @@ io::Task<void> sweep_often(Race& race, bool& done) {
 io::Task<void> tick_often(Race& race, bool& done) {
   while (!done) {
     (void)co_await io::sleep_for(race.pause() / 2);
-    const std::lock_guard guard(race.view.mutex);
+    const MutexLock guard(race.view.mutex);
     ++race.view.tick;
   }
 }
@@ -99,9 +100,9 @@ template <class Ports>
 void race_on(Ports& ports, std::uint64_t seed, int rounds, io::Duration longest_wait, View& view) {
   NullLogger log;
   DiskStoreOptions options;
-  options.root = ports.folder();
+  options.root = ports.directory();
   options.current_tick = [&view] {
-    const std::lock_guard guard(view.mutex);
+    const MutexLock guard(view.mutex);
     return view.tick;
   };
   const auto store = DiskBlobStore::open(ports.disk(), ports.clock(), ports.random(), log, options).value();
@@ -127,7 +128,7 @@ TEST(SweepRace, ANamedBlobAlwaysHasItsBytesInEveryInterleaving) {
 }
 
 TEST(SweepRace, ANamedBlobAlwaysHasItsBytesOnRealThreads) {
-  sim::RealRig ports;
+  sim::RealHarness ports;
   View view;
   race_on(ports, 1, 150, 4ms, view);
   EXPECT_EQ(view.lost, 0);

@@ -10,10 +10,10 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <mutex>
 #include <string_view>
 
 #include "io/asio/posix_file.h"
+#include "base/mutex.h"
 
 namespace hansa::io::asio {
 namespace {
@@ -49,14 +49,14 @@ std::string parent_of(const std::string& path) {
 
 class FlockedFile final : public DirectoryLock {
  public:
-  FlockedFile(Descriptor fd, std::string path, Descriptor folder)
-      : fd_(std::move(fd)), path_(std::move(path)), folder_(std::move(folder)) {}
+  FlockedFile(Descriptor fd, std::string path, Descriptor directory)
+      : fd_(std::move(fd)), path_(std::move(path)), directory_(std::move(directory)) {}
   bool in_place() const override;
 
  private:
   const Descriptor fd_;  // closing it drops the lock
   const std::string path_;
-  const Descriptor folder_;
+  const Descriptor directory_;
 };
 
 // Whether another file than `held`, or none at all, lies at `path`. One that cannot be looked at is no proof.
@@ -72,7 +72,7 @@ bool FlockedFile::in_place() const {
   if (!is_another(fd_, path_)) return true;
   // Somebody may have removed the file alone.
   struct stat found{};
-  return ::stat(path_.c_str(), &found) < 0 && !is_another(folder_, parent_of(path_));
+  return ::stat(path_.c_str(), &found) < 0 && !is_another(directory_, parent_of(path_));
 }
 
 struct CloseDirectory {
@@ -96,7 +96,7 @@ class PosixDisk final : public Disk {
   Result<void> make_one(const std::string& path);
 
   // A directory that another thread has made but not yet synced must not pass for durable.
-  std::mutex making_directories_;
+  Mutex making_directories_;
 };
 
 Result<std::unique_ptr<File>> PosixDisk::open(const std::string& path, OpenMode mode) {
@@ -144,7 +144,7 @@ Result<void> PosixDisk::make_one(const std::string& path) {
 }
 
 Result<void> PosixDisk::make_directories(const std::string& path) {
-  const std::lock_guard lock(making_directories_);
+  const MutexLock lock(making_directories_);
   std::string clean = path;
   while (clean.size() > 1 && clean.back() == '/') clean.pop_back();
   return make_one(clean);
@@ -212,9 +212,9 @@ Result<std::unique_ptr<DirectoryLock>> PosixDisk::lock(const std::string& direct
   if (::ftruncate(fd.get(), 0) < 0 || ::pwrite(fd.get(), pid.data(), pid.size(), 0) < 0) {
     return path_error("write", path);
   }
-  Descriptor folder(open_retry(directory, O_RDONLY | O_DIRECTORY));
-  if (folder.get() < 0) return path_error("open directory", directory);
-  return std::make_unique<FlockedFile>(std::move(fd), path, std::move(folder));
+  Descriptor handle(open_retry(directory, O_RDONLY | O_DIRECTORY));
+  if (handle.get() < 0) return path_error("open directory", directory);
+  return std::make_unique<FlockedFile>(std::move(fd), path, std::move(handle));
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ WorkerPool::~WorkerPool() {
 }
 
 void WorkerPool::submit(Work work) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   // An idle thread may be promised to earlier work that it has not taken yet, hence the comparison with the queue.
   const bool wanted = !stopping_ && queue_.size() >= idle_ && threads_.size() < limit_;
   const bool started = wanted && start_thread();
@@ -43,18 +43,18 @@ bool WorkerPool::start_thread() {
 }
 
 void WorkerPool::give_way() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   gives_way_ = true;
 }
 
 void WorkerPool::run() {
   bool gave_way = false;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   for (;;) {
     while (queue_.empty()) {
       if (stopping_) return;
       ++idle_;
-      wake_.wait(lock);
+      wake_.wait(mutex_);
       --idle_;
     }
     {
@@ -72,7 +72,7 @@ void WorkerPool::run() {
 void WorkerPool::stop() {
   std::vector<std::thread> threads;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     stopping_ = true;
     threads.swap(threads_);
   }

@@ -2,15 +2,14 @@
 // there is work and nobody idle; they live until stop(). Thread-safe.
 #pragma once
 
-#include <condition_variable>
 #include <cstddef>
 #include <deque>
-#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "io/executor.h"
+#include "base/mutex.h"
 
 namespace hansa::io::asio {
 
@@ -36,8 +35,8 @@ class WorkerPool {
 
   const std::string name_;
   const std::size_t limit_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
+  Mutex mutex_;
+  ConditionVariable wake_;
   std::deque<Work> queue_;
   std::vector<std::thread> threads_;
   std::size_t idle_ = 0;  // threads inside wake_.wait()

@@ -38,7 +38,7 @@ Result<void> EtcdStore::recall_alarm() {
   // Power went between its name and its word: that it is there says enough.
   if (alarm.empty() || alarm.front() == '\0') alarm = "rewound";
   raise(alarm, "an alarm stands since before this start; no bytes are removed until it is cleared");
-  const std::lock_guard guard(health_mutex_);
+  const MutexLock guard(health_mutex_);
   kept_alarm_ = alarm;
   return {};
 }
@@ -46,7 +46,7 @@ Result<void> EtcdStore::recall_alarm() {
 io::Task<Result<void>> EtcdStore::keep_alarm() {
   std::string alarm;
   {
-    const std::lock_guard guard(health_mutex_);
+    const MutexLock guard(health_mutex_);
     if (health_.alarm == kept_alarm_) co_return Result<void>{};
     alarm = health_.alarm;
   }
@@ -58,7 +58,7 @@ io::Task<Result<void>> EtcdStore::keep_alarm() {
     return sync_alarm();
   };
   HANSA_CO_CHECK(co_await feed_thread_.run(std::move(write)));
-  const std::lock_guard guard(health_mutex_);
+  const MutexLock guard(health_mutex_);
   kept_alarm_ = alarm;
   co_return Result<void>{};
 }
@@ -66,7 +66,7 @@ io::Task<Result<void>> EtcdStore::keep_alarm() {
 io::Task<Result<void>> EtcdStore::clear_alarm() {
   std::uint64_t before = 0;
   {
-    const std::lock_guard guard(health_mutex_);
+    const MutexLock guard(health_mutex_);
     before = raised_;
     kept_alarm_.clear();  // whoever raises it from here on writes it again
   }
@@ -77,7 +77,7 @@ io::Task<Result<void>> EtcdStore::clear_alarm() {
   };
   auto forgotten = co_await feed_thread_.run(std::move(forget));
   {
-    const std::lock_guard guard(health_mutex_);
+    const MutexLock guard(health_mutex_);
     kept_alarm_.clear();
     if (forgotten && raised_ == before) {
       health_.alarm.clear();

@@ -1,5 +1,5 @@
 // Stores that went back in time, or that somebody else writes to: the view follows, and the alarm stands.
-#include "meta/etcd/store_bed_test.h"
+#include "meta/etcd/testing/store_fixture.h"
 
 namespace hansa::meta::etcd::testing {
 namespace {

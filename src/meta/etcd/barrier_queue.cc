@@ -14,7 +14,7 @@ void BarrierQueue::enter(Wait& wait) {
   io::Work wake;
   Batches batches;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     wait.ticket_ = ++newest_;
     wait.previous_ = last_;
     (last_ != nullptr ? last_->next_ : first_) = &wait;
@@ -30,7 +30,7 @@ void BarrierQueue::enter(Wait& wait) {
 void BarrierQueue::leave(Wait& wait) {
   Batches batches;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     if (wait.ticket_ == 0) return;  // answered, and about to resume
     take(wait, make_error(ErrorCode::cancelled, "the wait for the metadata was cancelled"), batches);
   }
@@ -39,7 +39,7 @@ void BarrierQueue::leave(Wait& wait) {
 
 void BarrierQueue::when_after(Ticket ticket, io::Work wake) {
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     if (last_ == nullptr || last_->ticket_ <= ticket) {
       wake_ = std::move(wake);
       wake_after_ = ticket;
@@ -50,24 +50,24 @@ void BarrierQueue::when_after(Ticket ticket, io::Work wake) {
 }
 
 void BarrierQueue::forget_wake() {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   wake_ = nullptr;
 }
 
 BarrierQueue::Ticket BarrierQueue::newest() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return newest_;
 }
 
 std::size_t BarrierQueue::size() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return size_;
 }
 
 void BarrierQueue::answer(Ticket first, Ticket last, const Answer& answer) {
   Batches batches;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     for (Wait* at = first_; at != nullptr && at->ticket_ <= last;) {
       Wait* const next = at->next_;
       if (at->ticket_ >= first) take(*at, answer, batches);
@@ -80,7 +80,7 @@ void BarrierQueue::answer(Ticket first, Ticket last, const Answer& answer) {
 void BarrierQueue::end(const Answer& answer) {
   Batches batches;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     end_ = answer;
     while (first_ != nullptr) take(*first_, answer, batches);
   }
@@ -90,7 +90,7 @@ void BarrierQueue::end(const Answer& answer) {
 void BarrierQueue::expire(io::MonotonicTime now, const Error& error) {
   Batches batches;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     while (first_ != nullptr && first_->deadline_ <= now) take(*first_, error, batches);
   }
   resume(batches);

@@ -8,7 +8,6 @@
 
 #include <coroutine>
 #include <cstdint>
-#include <mutex>
 #include <optional>
 #include <vector>
 
@@ -16,6 +15,7 @@
 #include "io/executor.h"
 #include "io/task.h"
 #include "meta/store.h"
+#include "base/mutex.h"
 
 namespace hansa::meta::etcd {
 
@@ -93,7 +93,7 @@ class BarrierQueue {
   void take(Wait& wait, const Answer& answer, Batches& batches);  // under the lock
   static void resume(const Batches& batches);
 
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   Wait* first_ = nullptr;
   Wait* last_ = nullptr;
   std::size_t size_ = 0;

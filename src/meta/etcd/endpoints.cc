@@ -6,7 +6,7 @@ namespace hansa::meta::etcd {
 
 Result<void> Endpoints::set(const std::vector<ChannelSettings>& settings) {
   if (settings.empty()) return make_error(ErrorCode::invalid, Subject::config, "etcd needs at least one endpoint");
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (settings == settings_) return {};
   std::vector<std::shared_ptr<Channel>> open;
   std::size_t current = 0;
@@ -31,33 +31,33 @@ Result<void> Endpoints::set(const std::vector<ChannelSettings>& settings) {
 }
 
 std::size_t Endpoints::size() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return open_.size();
 }
 
 std::shared_ptr<Channel> Endpoints::current() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return open_.at(current_);
 }
 
 std::vector<std::shared_ptr<Channel>> Endpoints::all() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return open_;
 }
 
 void Endpoints::use(const std::shared_ptr<Channel>& channel) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   const auto known = std::ranges::find(open_, channel);
   if (known != open_.end()) current_ = static_cast<std::size_t>(known - open_.begin());
 }
 
 void Endpoints::note_reads(const std::shared_ptr<Channel>& channel, bool linearizable) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (std::ranges::find(open_, channel) != open_.end()) linearizable_[channel.get()] = linearizable;
 }
 
 bool Endpoints::trusts(const Channel& channel) const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   const bool all = std::ranges::all_of(linearizable_, [](const auto& known) { return known.second; });
   return all && linearizable_.contains(&channel);
 }
@@ -65,14 +65,14 @@ bool Endpoints::trusts(const Channel& channel) const {
 Result<std::shared_ptr<Channel>> Endpoints::separate() const {
   ChannelSettings settings;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     settings = settings_.at(current_);
   }
   return channels_(settings);
 }
 
 void Endpoints::move_on(const std::shared_ptr<Channel>& failed) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (open_.at(current_) == failed) current_ = (current_ + 1) % open_.size();
 }
 

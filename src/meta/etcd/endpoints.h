@@ -4,12 +4,12 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "io/wait.h"
 #include "meta/etcd/channel.h"
+#include "base/mutex.h"
 
 namespace hansa::meta::etcd {
 
@@ -58,7 +58,7 @@ class Endpoints {
 
  private:
   ChannelFactory channels_;
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::vector<ChannelSettings> settings_;
   std::vector<std::shared_ptr<Channel>> open_;
   std::map<const Channel*, bool> linearizable_;  // of those in open_ that said so

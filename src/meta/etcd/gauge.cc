@@ -4,7 +4,7 @@
 namespace hansa::meta::etcd {
 
 ViewGauge::State ViewGauge::state() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return state_;
 }
 
@@ -12,7 +12,7 @@ void ViewGauge::set(State state) {
   std::vector<Done> ready;
   Revision revision = 0;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     state.loads = state_.loads + (state.loading && !state_.loading ? 1 : 0);
     state_ = std::move(state);
     if (state_.loading) return;
@@ -32,7 +32,7 @@ void ViewGauge::fail(const Error& error) {
   std::multimap<std::uint64_t, Done> versions;
   std::multimap<std::uint64_t, Done> revisions;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     versions.swap(versions_);
     revisions.swap(revisions_);
   }
@@ -45,7 +45,7 @@ io::Task<Result<Revision>> ViewGauge::wait(std::multimap<std::uint64_t, Done>* q
   auto wait = io::wait_for<Result<Revision>>([&](Done done) -> io::Work {
     std::optional<Revision> reached;
     {
-      const std::lock_guard guard(mutex_);
+      const MutexLock guard(mutex_);
       const std::uint64_t now = version ? state_.head.version : state_.revision;
       if (state_.loading || now < target) {
         queue->emplace(target, done);
@@ -74,7 +74,7 @@ FeedThread::FeedThread(bool own) : own_(own) {
 
 FeedThread::~FeedThread() {
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     closing_ = true;
   }
   wake_.notify_one();
@@ -83,7 +83,7 @@ FeedThread::~FeedThread() {
 
 void FeedThread::post(io::Work work) {
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     queue_.push_back(std::move(work));
   }
   wake_.notify_one();
@@ -93,8 +93,8 @@ void FeedThread::serve() {
   while (true) {
     io::Work work;
     {
-      std::unique_lock lock(mutex_);
-      wake_.wait(lock, [this] { return closing_ || !queue_.empty(); });
+      MutexLock lock(mutex_);
+      while (!(closing_ || !queue_.empty())) wake_.wait(mutex_);
       if (queue_.empty()) return;
       work = std::move(queue_.front());
       queue_.pop_front();

@@ -8,7 +8,7 @@
 #include <set>
 
 #include "meta/etcd/testing/etcd_server.h"
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::meta::etcd::testing {
 namespace {
@@ -47,7 +47,7 @@ class GrpcChannelTest : public ::testing::TestWithParam<Kind> {
   template <class T>
   T run(io::Task<T> task) {
     std::optional<T> out;
-    rig_.run(sim::detail::keep_result(std::move(task), &out));
+    harness_.run(sim::detail::keep_result(std::move(task), &out));
     return std::move(*out);
   }
   bool answers(Channel& channel) {
@@ -76,7 +76,7 @@ class GrpcChannelTest : public ::testing::TestWithParam<Kind> {
     }
   }
 
-  sim::RealRig rig_;
+  sim::RealHarness harness_;
   GrpcRuntime runtime_;
 };
 INSTANTIATE_TEST_SUITE_P(Etcd, GrpcChannelTest,
@@ -199,7 +199,7 @@ class TlsFiles {
  public:
   TlsFiles() {
     HANSA_ASSERT(testing::run({"sh", "-c",
-                               "cd " + folder +
+                               "cd " + directory +
                                    " && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 "
                                    "-subj /CN=test-ca -keyout ca.key -out ca.pem"
                                    " && openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=own "
@@ -208,7 +208,7 @@ class TlsFiles {
                                    "-extfile ext -out own.pem"}),
                  "openssl makes certificates");
   }
-  ~TlsFiles() { testing::run({"rm", "-rf", "--", folder}); }
+  ~TlsFiles() { testing::run({"rm", "-rf", "--", directory}); }
   TlsFiles(const TlsFiles&) = delete;
   TlsFiles& operator=(const TlsFiles&) = delete;
 
@@ -224,13 +224,13 @@ class TlsFiles {
             .password = {}};
   }
 
-  const std::string folder = [] {
+  const std::string directory = [] {
     char pattern[] = "/tmp/hansa-etcd-tls-XXXXXX";
     return std::string(::mkdtemp(pattern));
   }();
-  const std::string ca = folder + "/ca.pem";
-  const std::string pem = folder + "/own.pem";
-  const std::string key = folder + "/own.key";
+  const std::string ca = directory + "/ca.pem";
+  const std::string pem = directory + "/own.pem";
+  const std::string key = directory + "/own.key";
 };
 
 // A call may also fail since the machine is busy; the load goes on until the server has ended.
@@ -263,7 +263,7 @@ TEST_P(GrpcChannelTest, AServerThatStopsUnderLoadFailsCallsAndNothingElse) {
     etcd.start_until([&] { return answers(*open(files.client(etcd))); });
     std::vector<std::shared_ptr<Channel>> channels;
     for (int i = 0; i < 8; ++i) channels.push_back(open(files.client(etcd)));
-    rig_.run(stop_under(&etcd, channels));
+    harness_.run(stop_under(&etcd, channels));
     for (const auto& channel : channels) EXPECT_FALSE(run(channel->status(300ms)));
   }
 }
@@ -381,7 +381,7 @@ TEST_P(GrpcChannelTest, TlsNeedsTheServersAuthorityAndAClientCertificate) {
   stranger.tls->ca = "/etc/ssl/certs/ca-certificates.crt";
   EXPECT_EQ(code(run(open(stranger)->txn(put("a", "2"), 2s))), "unavailable");
   auto missing = settings();
-  missing.tls->ca = files.folder + "/absent.pem";
+  missing.tls->ca = files.directory + "/absent.pem";
   EXPECT_EQ(code(runtime_.channels()(missing)), "invalid");
 }
 

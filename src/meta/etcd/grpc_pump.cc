@@ -183,7 +183,7 @@ Result<std::shared_ptr<Wire>> Wire::open(std::shared_ptr<GrpcRuntime::Pump> pump
 io::Task<Result<std::string>> Wire::token(Deadline deadline) {
   if (settings_.user.empty()) co_return std::string();
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     if (!token_.empty()) co_return token_;
   }
   etcdserverpb::AuthenticateRequest request;
@@ -199,7 +199,7 @@ io::Task<Result<std::string>> Wire::token(Deadline deadline) {
     co_return std::move(error).with_context("logging in as \"" + settings_.user + "\"");
   }
   if (!reply) co_return std::move(reply).error();
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   token_ = reply->token();
   co_return token_;
 }
@@ -207,7 +207,7 @@ io::Task<Result<std::string>> Wire::token(Deadline deadline) {
 void Wire::connect_again() {
   const Deadline now = gpr_now(GPR_CLOCK_MONOTONIC);
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     if (gpr_time_cmp(now, gpr_time_add(connected_last_, gpr_time_from_millis(reconnect_most_ms, GPR_TIMESPAN))) < 0) {
       return;
     }
@@ -217,7 +217,7 @@ void Wire::connect_again() {
 }
 
 void Wire::drop_token(const std::string& token) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (token_ == token) token_.clear();
 }
 

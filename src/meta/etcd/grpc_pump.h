@@ -8,13 +8,13 @@
 
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
 #include <utility>
 
 #include "io/wait.h"
 #include "meta/etcd/grpc_channel.h"
+#include "base/mutex.h"
 
 namespace hansa::meta::etcd {
 
@@ -92,7 +92,7 @@ class Wire {
   std::shared_ptr<GrpcRuntime::Pump> pump_;
   ChannelSettings settings_;
   std::shared_ptr<grpc::Channel> channel_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::string token_;
   Deadline connected_last_ = gpr_inf_past(GPR_CLOCK_MONOTONIC);  // connect_again() did
 };

@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 class PeerViewTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    for (const char* folder : {"/peer", "/mine"}) ASSERT_TRUE(disk_.make_directories(folder));
+    for (const char* directory : {"/peer", "/mine"}) ASSERT_TRUE(disk_.make_directories(directory));
     peer_ = open("/peer/view.db", nullptr);
     mine_ = open("/mine/view.db", nullptr);
     committed("old", "1");

@@ -32,7 +32,7 @@ void EtcdStore::set_reachable(bool reachable) {
   std::vector<io::Completion<Result<bool>>> waiting;
   bool changed = false;
   {
-    const std::lock_guard guard(health_mutex_);
+    const MutexLock guard(health_mutex_);
     changed = health_.reachable != reachable;
     health_.reachable = reachable;
     if (reachable) {
@@ -52,7 +52,7 @@ void EtcdStore::set_reachable(bool reachable) {
 void EtcdStore::suspect() {
   std::optional<io::Completion<Result<bool>>> rests;
   {
-    const std::lock_guard guard(health_mutex_);
+    const MutexLock guard(health_mutex_);
     rests.swap(probe_rests_);
   }
   if (rests) rests->complete(true);
@@ -60,7 +60,7 @@ void EtcdStore::suspect() {
 
 std::optional<Result<void>> EtcdStore::admitted() const {
   if (closed_) return make_error(ErrorCode::unavailable, "this node is stopping");
-  const std::lock_guard guard(health_mutex_);
+  const MutexLock guard(health_mutex_);
   if (refusal_) return *refusal_;
   if (health_.reachable) return Result<void>{};
   if (lost_since_ && clock_.boot() - *lost_since_ > short_outage) {
@@ -72,7 +72,7 @@ std::optional<Result<void>> EtcdStore::admitted() const {
 io::Task<Result<void>> EtcdStore::admit() {
   if (auto known = admitted()) co_return *std::move(known);
   auto wait = io::wait_for<Result<bool>>([this](io::Completion<Result<bool>> done) -> io::Work {
-    const std::lock_guard guard(health_mutex_);
+    const MutexLock guard(health_mutex_);
     if (health_.reachable) {
       done.complete(true);
       return nullptr;
@@ -94,7 +94,7 @@ io::Task<void> EtcdStore::probe_loop() {
     if (!probed && probed.error().code == ErrorCode::cancelled) co_return;
     set_reachable(probed.has_value());
     if (!probed && is_refusal(probed.error())) {
-      const std::lock_guard guard(health_mutex_);
+      const MutexLock guard(health_mutex_);
       refusal_ = probed.error();
     }
     if (!probed) log_.debug("the metadata store does not answer", {{"error", probed.error().message}});
@@ -107,7 +107,7 @@ io::Task<void> EtcdStore::probe_loop() {
 io::Task<Result<void>> EtcdStore::rest(bool well) {
   if (well) {
     auto wait = io::wait_for<Result<bool>>([this](io::Completion<Result<bool>> done) -> io::Work {
-      const std::lock_guard guard(health_mutex_);
+      const MutexLock guard(health_mutex_);
       if (!health_.reachable) done.complete(true);
       probe_rests_ = done;
       return [done] { done.complete(make_error(ErrorCode::cancelled, "the probe's rest was cancelled")); };

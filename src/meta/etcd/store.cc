@@ -136,7 +136,7 @@ io::Task<Result<CommitOutcome>> EtcdStore::send(TxnRequest request) {
 // ---- for the operator and for peers -----------------------------------------------------------------------------
 
 StoreHealth EtcdStore::health() const {
-  const std::lock_guard guard(health_mutex_);
+  const MutexLock guard(health_mutex_);
   return health_;
 }
 

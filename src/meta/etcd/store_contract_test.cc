@@ -1,6 +1,6 @@
 // etcd::Store on real servers and on the simulator's model of one: the contract suite of MetadataStore, and what its
 // barriers cost etcd.
-#include "meta/store_contract_test.h"
+#include "meta/testing/store_contract.h"
 
 #include <atomic>
 #include <fstream>
@@ -17,9 +17,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class EtcdBed final : public sqlite::testing::Bed {
+class EtcdFixture final : public sqlite::testing::Fixture {
  public:
-  explicit EtcdBed(std::string binary) : server_({.binary = std::move(binary), .arguments = {}}) {
+  explicit EtcdFixture(std::string binary) : server_({.binary = std::move(binary), .arguments = {}}) {
     const auto answers = [this] {
       const auto channel = runtime_.channels()(settings()).value();
       const auto status = run(channel->status(1s));
@@ -29,20 +29,20 @@ class EtcdBed final : public sqlite::testing::Bed {
     server_.start_until(answers);
     StoreOptions options;
     options.endpoints = {settings()};
-    options.view.path = rig_.folder() + "/view.db";
+    options.view.path = harness_.directory() + "/view.db";
     options.view.full_sync = false;
     store_ =
-        Store::open(rig_.disk(), rig_.clock(), rig_.random(), log_, rig_.executor(), runtime_.channels(), options, {})
+        Store::open(harness_.disk(), harness_.clock(), harness_.random(), log_, harness_.executor(), runtime_.channels(), options, {})
             .value();
     HANSA_ASSERT(run(store_->ready()), "the store gets ready");
   }
-  ~EtcdBed() override {
-    rig_.run(store_->close());
+  ~EtcdFixture() override {
+    harness_.run(store_->close());
     store_.reset();
   }
   Store& store() override { return *store_; }
   const EtcdServer& server() const { return server_; }
-  void run_all(std::vector<io::Task<void>> tasks) override { rig_.run(together(std::move(tasks))); }
+  void run_all(std::vector<io::Task<void>> tasks) override { harness_.run(together(std::move(tasks))); }
   // A barrier brings the view up to date; the keys of the suite's ended lease go when etcd has been told.
   void settle() override {
     constexpr int tries = 500;
@@ -63,16 +63,16 @@ class EtcdBed final : public sqlite::testing::Bed {
   }
 
   EtcdServer server_;
-  sim::RealRig rig_;
+  sim::RealHarness harness_;
   GrpcRuntime runtime_;
   NullLogger log_;
   std::unique_ptr<Store> store_;
 };
 
 // On the model that the simulator has of it, so that the model cannot lie.
-class ModelBed final : public sqlite::testing::WorldBed {
+class ModelFixture final : public sqlite::testing::WorldFixture {
  public:
-  explicit ModelBed(std::string version) : WorldBed(23) {
+  explicit ModelFixture(std::string version) : WorldFixture(23) {
     etcd_.version = std::move(version);
     HANSA_ASSERT(disk_.make_directories("/data"), "the simulated disk starts empty");
     StoreOptions options;
@@ -83,7 +83,7 @@ class ModelBed final : public sqlite::testing::WorldBed {
     store_ = Store::open(disk_, clock_, random_, log_, first_, etcd_.channels(), options, {}).value();
     HANSA_ASSERT(run(store_->ready()), "the store gets ready");
   }
-  ~ModelBed() override {
+  ~ModelFixture() override {
     sim::run(world_, first_, store_->close());
     store_.reset();
   }
@@ -105,7 +105,7 @@ io::Task<void> pass(MetadataStore* store, int* passed) {
 
 // Calls of a method that this etcd has answered, by its own count.
 std::uint64_t handled(const EtcdServer& server, const std::string& method) {
-  const std::string file = server.folder() + "/metrics";
+  const std::string file = server.directory() + "/metrics";
   run({"curl", "-s", "-o", file, server.endpoint() + "/metrics"});
   std::ifstream stream(file);
   std::string line;
@@ -118,15 +118,15 @@ std::uint64_t handled(const EtcdServer& server, const std::string& method) {
 
 TEST(EtcdBarrier, AThousandAtOnceShareAFewReadsByEtcdsOwnCount) {
   if (current_etcd().empty()) GTEST_SKIP() << "no current etcd here; see ./dev clients";
-  EtcdBed bed(current_etcd());
-  ASSERT_FALSE(bed.store().health().barrier_by_log);
-  const std::uint64_t before = handled(bed.server(), "Range");
+  EtcdFixture fixture(current_etcd());
+  ASSERT_FALSE(fixture.store().health().barrier_by_log);
+  const std::uint64_t before = handled(fixture.server(), "Range");
   int passed = 0;
   std::vector<io::Task<void>> tasks;
-  for (int i = 0; i < 1000; ++i) tasks.push_back(pass(&bed.store(), &passed));
-  bed.run_all(std::move(tasks));
+  for (int i = 0; i < 1000; ++i) tasks.push_back(pass(&fixture.store(), &passed));
+  fixture.run_all(std::move(tasks));
   EXPECT_EQ(passed, 1000);
-  const std::uint64_t reads = handled(bed.server(), "Range") - before;
+  const std::uint64_t reads = handled(fixture.server(), "Range") - before;
   EXPECT_GE(reads, 1U);
   EXPECT_LE(reads, 4U) << "one in flight and one for all that came meanwhile, and perhaps a probe";
 }
@@ -144,18 +144,18 @@ io::Task<void> put_many(MetadataStore* store, std::atomic<bool>* done) {
 
 // A node that starts while others write: the view is ahead of what the feed has told, for a moment.
 TEST(EtcdFollow, MayBeginAtTheRevisionOfAnySnapshotWhileOthersWrite) {
-  EtcdBed bed(debian_etcd());
+  EtcdFixture fixture(debian_etcd());
   std::atomic<bool> done = false;
   std::size_t refused = 0;
-  std::thread starter([&bed, &done, &refused] {
+  std::thread starter([&fixture, &done, &refused] {
     while (!done) {
-      const Revision from = bed.store().snapshot().value()->revision();
-      if (!bed.store().follow(from, [](const ChangeSet&) {})) ++refused;
+      const Revision from = fixture.store().snapshot().value()->revision();
+      if (!fixture.store().follow(from, [](const ChangeSet&) {})) ++refused;
     }
   });
   std::vector<io::Task<void>> tasks;
-  tasks.push_back(put_many(&bed.store(), &done));
-  bed.run_all(std::move(tasks));
+  tasks.push_back(put_many(&fixture.store(), &done));
+  fixture.run_all(std::move(tasks));
   starter.join();
   EXPECT_EQ(refused, 0U);
 }
@@ -166,19 +166,19 @@ TEST(EtcdFollow, MayBeginAtTheRevisionOfAnySnapshotWhileOthersWrite) {
 namespace hansa::meta::sqlite::testing {
 namespace {
 
-std::unique_ptr<Bed> debian() {
-  return std::make_unique<etcd::testing::EtcdBed>(etcd::testing::debian_etcd());
+std::unique_ptr<Fixture> debian() {
+  return std::make_unique<etcd::testing::EtcdFixture>(etcd::testing::debian_etcd());
 }
-std::unique_ptr<Bed> current() {
-  return std::make_unique<etcd::testing::EtcdBed>(etcd::testing::current_etcd());
+std::unique_ptr<Fixture> current() {
+  return std::make_unique<etcd::testing::EtcdFixture>(etcd::testing::current_etcd());
 }
-std::unique_ptr<Bed> model() {
-  return std::make_unique<etcd::testing::ModelBed>("3.6.9");
+std::unique_ptr<Fixture> model() {
+  return std::make_unique<etcd::testing::ModelFixture>("3.6.9");
 }
-std::unique_ptr<Bed> old_model() {
-  return std::make_unique<etcd::testing::ModelBed>("3.4.23");
+std::unique_ptr<Fixture> old_model() {
+  return std::make_unique<etcd::testing::ModelFixture>("3.4.23");
 }
-// A bed starts with its test, so what is missing is left out here.
+// A fixture starts with its test, so what is missing is left out here.
 std::vector<Kind> kinds() {
   std::vector<Kind> out = {{"ModelOfEtcd", model}, {"ModelOfAnOldEtcd", old_model}};
   if (!etcd::testing::debian_etcd().empty()) out.push_back({"EtcdOfDebian", debian});

@@ -4,14 +4,12 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <thread>
 
-#include "io/log_pace.h"
+#include "io/log_rate_limiter.h"
 #include "io/scope.h"
 #include "io/wait.h"
 #include "meta/etcd/barrier_queue.h"
@@ -20,6 +18,7 @@
 #include "meta/etcd/store.h"
 #include "meta/feed.h"
 #include "meta/sqlite/replica.h"
+#include "base/mutex.h"
 
 namespace hansa::meta::etcd {
 
@@ -45,7 +44,7 @@ class ViewGauge {
  private:
   using Done = io::Completion<Result<Revision>>;
   io::Task<Result<Revision>> wait(std::multimap<std::uint64_t, Done>* queue, std::uint64_t target, bool version);
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   State state_;
   std::multimap<std::uint64_t, Done> versions_;
   std::multimap<std::uint64_t, Done> revisions_;
@@ -71,8 +70,8 @@ class FeedThread {
   void post(io::Work work);
   void serve();
   const bool own_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
+  Mutex mutex_;
+  ConditionVariable wake_;
   std::deque<io::Work> queue_;
   bool closing_ = false;
   std::thread thread_;
@@ -116,7 +115,7 @@ class EtcdStore final : public Store {
   std::string key(std::string_view name) const { return options_.prefix + std::string(name); }
   template <class Change>
   void note(Change change) {  // changes health_ under its lock
-    const std::lock_guard guard(health_mutex_);
+    const MutexLock guard(health_mutex_);
     change(health_);
   }
   void set_reachable(bool reachable);
@@ -204,12 +203,12 @@ class EtcdStore final : public Store {
   std::shared_ptr<Feed> feed_;
   FeedThread feed_thread_;
 
-  mutable std::mutex health_mutex_;
+  mutable Mutex health_mutex_;
   StoreHealth health_;
   std::string kept_alarm_;                  // as the disk has it; under health_mutex_
   std::uint64_t raised_ = 0;                // alarms so far; under health_mutex_
   std::optional<io::BootTime> lost_since_;  // etcd; under health_mutex_
-  io::LogPace unwritten_;                   // the executor's thread only
+  io::LogRateLimiter unwritten_;                   // the executor's thread only
   std::vector<io::Completion<Result<bool>>> wait_reachable_;
   std::optional<io::Completion<Result<bool>>> probe_rests_;
   std::optional<Error> refusal_;  // why this etcd cannot be used at all: its version, the credentials

@@ -1,5 +1,5 @@
 // etcd::Store against an etcd that misbehaves, in a simulated world.
-#include "meta/etcd/store_bed_test.h"
+#include "meta/etcd/testing/store_fixture.h"
 
 namespace hansa::meta::etcd::testing {
 namespace {

@@ -1,18 +1,18 @@
 // The contract suite of MetadataStore on SQLite, on a real disk and a simulated one, and on the simulated store.
-#include "meta/store_contract_test.h"
+#include "meta/testing/store_contract.h"
 
 namespace hansa::meta::sqlite::testing {
 namespace {
 
 template <class B>
-std::unique_ptr<Bed> make_bed() {
+std::unique_ptr<Fixture> make_fixture() {
   return std::make_unique<B>();
 }
 
 INSTANTIATE_TEST_SUITE_P(Stores, MetaContract,
-                         ::testing::Values(Kind{"SqliteOnRealDisk", make_bed<RealBed>},
-                                           Kind{"SqliteOnSimDisk", make_bed<SimBed>},
-                                           Kind{"InMemory", make_bed<MemoryBed>}),
+                         ::testing::Values(Kind{"SqliteOnRealDisk", make_fixture<RealFixture>},
+                                           Kind{"SqliteOnSimDisk", make_fixture<SimFixture>},
+                                           Kind{"InMemory", make_fixture<MemoryFixture>}),
                          [](const auto& kind) { return std::string(kind.param.name); });
 
 }  // namespace

@@ -275,7 +275,7 @@ class ReaderPool::Transaction final : public ReadTransaction {
 
 Result<std::unique_ptr<RealConnection>> ReaderPool::take() {
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     if (!idle_.empty()) {
       auto connection = std::move(idle_.back());
       idle_.pop_back();
@@ -287,7 +287,7 @@ Result<std::unique_ptr<RealConnection>> ReaderPool::take() {
 
 void ReaderPool::give_back(std::unique_ptr<RealConnection> connection) {
   HANSA_ASSERT(connection->is_at_rest(), "a connection is handed on without statements that somebody still has");
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (idle_.size() < options_.readers) idle_.push_back(std::move(connection));
 }
 

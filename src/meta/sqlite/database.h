@@ -85,7 +85,7 @@ class ReadTransaction : public Snapshot {
 };
 
 struct DatabaseOptions {
-  std::string path;  // absolute; the folder exists
+  std::string path;  // absolute; the directory exists
   std::size_t readers = 8;
   std::int64_t cache_bytes = 64 * 1024 * 1024;  // page cache of all connections together
   int checkpoint_pages = 1000;                  // the WAL is copied into the database each time it has grown by so many

@@ -3,12 +3,12 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "meta/sqlite/database.h"
 #include "meta/sqlite/vfs.h"
+#include "base/mutex.h"
 
 namespace hansa::meta::sqlite {
 
@@ -67,7 +67,7 @@ class ReaderPool {
 
   Vfs& vfs_;
   DatabaseOptions options_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::vector<std::unique_ptr<RealConnection>> idle_;
 };
 

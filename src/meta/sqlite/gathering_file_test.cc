@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "meta/sqlite/testing/beds.h"
+#include "meta/sqlite/testing/fixtures.h"
 
 namespace hansa::meta::sqlite::testing {
 namespace {

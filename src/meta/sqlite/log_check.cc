@@ -86,8 +86,8 @@ Sum sum_of(Sum before, ConstBytes frame) {
 Error damaged(const std::string& path, std::uint64_t offset) {
   return make_error(ErrorCode::corrupt, Subject::file,
                     path + " is damaged at byte " + std::to_string(offset) +
-                        ", and commits that were acknowledged come after it. Restore the folder from a backup; or, to "
-                        "go on without them, keep a copy of the folder and run: truncate -s " +
+                        ", and commits that were acknowledged come after it. Restore the directory from a backup; or, to "
+                        "go on without them, keep a copy of the directory and run: truncate -s " +
                         std::to_string(offset) + " " + path);
 }
 

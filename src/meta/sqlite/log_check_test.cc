@@ -11,7 +11,7 @@
 #include <iterator>
 #include <span>
 
-#include "meta/sqlite/testing/beds.h"
+#include "meta/sqlite/testing/fixtures.h"
 #include "meta/sqlite/vfs_state.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/world.h"
@@ -35,12 +35,12 @@ class LogCheck : public ::testing::Test {
  protected:
   LogCheck() {
     options.own_thread = false;
-    options.database.path = rig.folder() + "/meta.db";
+    options.database.path = harness.directory() + "/meta.db";
     options.database.checkpoint_pages = 100'000;
     auto store = open().value();
     for (int i = 0; i < commits; ++i) {
       before_last = contents(options.database.path + "-wal").size();
-      rig.run(put(store.get(), i));
+      harness.run(put(store.get(), i));
     }
     // As they lie there while the store is open, and so when its process ends at once.
     database = contents(options.database.path);
@@ -56,7 +56,7 @@ class LogCheck : public ::testing::Test {
     const auto done = co_await store->commit(std::move(commit));
     EXPECT_TRUE(done && done->status == CommitStatus::committed);
   }
-  Result<std::unique_ptr<Store>> open() { return Store::open(rig.disk(), rig.clock(), null, options, {}); }
+  Result<std::unique_ptr<Store>> open() { return Store::open(harness.disk(), harness.clock(), null, options, {}); }
   Result<std::unique_ptr<Store>> open_with(const std::string& changed) {
     std::remove((options.database.path + "-shm").c_str());
     write(options.database.path, database);
@@ -77,7 +77,7 @@ class LogCheck : public ::testing::Test {
     return out;
   }
 
-  sim::RealRig rig;
+  sim::RealHarness harness;
   NullLogger null;
   StoreOptions options;
   std::string database;
@@ -89,7 +89,7 @@ class LogCheck : public ::testing::Test {
 // With SQLite's own locks, as a backup's hook or a curious administrator has them.
 TEST_F(LogCheck, AnotherProgramCannotOpenTheDatabaseWhileItIsInUse) {
   const auto store = open().value();
-  rig.run(put(store.get(), commits));
+  harness.run(put(store.get(), commits));
   sqlite3* other = nullptr;
   ASSERT_EQ(sqlite3_open_v2(options.database.path.c_str(), &other, SQLITE_OPEN_READWRITE, "unix"), SQLITE_OK);
   EXPECT_EQ(sqlite3_exec(other, "SELECT count(*) FROM sqlite_schema", nullptr, nullptr, nullptr), SQLITE_BUSY);
@@ -176,12 +176,12 @@ std::string with_cut_header(std::string log, std::size_t length) {
 class LogCheckOfACopiedLog : public LogCheck {
  protected:
   LogCheckOfACopiedLog() {
-    options.database.path = rig.folder() + "/copied.db";
+    options.database.path = harness.directory() + "/copied.db";
     options.database.checkpoint_pages = 20;
     auto store = open().value();
     const auto now = [this] { return contents(options.database.path); };
     // Until a commit is the one after which SQLite copies the log; it begins the log anew at the commit after that.
-    for (database = before = now(); database == before; database = now()) rig.run(put(store.get(), next++));
+    for (database = before = now(); database == before; database = now()) harness.run(put(store.get(), next++));
     log = contents(options.database.path + "-wal");
     revision = store->snapshot().value()->revision();
   }
@@ -216,7 +216,7 @@ TEST_F(LogCheckOfACopiedLog, AfterACutHeaderTheFramesOfBeforeAreNoDamageLater) {
   std::string crashed;
   {
     auto store = open_with(with_cut_header(log, 16)).value();
-    rig.run(put(store.get(), next));
+    harness.run(put(store.get(), next));
     database = contents(options.database.path);
     crashed = contents(options.database.path + "-wal");
   }

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <map>
-#include <mutex>
 
 #include "meta/sqlite/record_sums.h"
 #include "meta/sqlite/record_tables.h"
 #include "meta/sqlite/view_file.h"
+#include "base/mutex.h"
 
 namespace hansa::meta::sqlite {
 namespace {
@@ -31,7 +31,7 @@ class RealReplica final : public Replica {
   Result<void> open();
 
   ReplicaPosition position() const override {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     return position_;
   }
   Result<std::unique_ptr<ReadTransaction>> read() override { return file_.read(); }
@@ -71,7 +71,7 @@ class RealReplica final : public Replica {
   ViewFile file_;
   std::vector<Projection*> projections_;
   std::unique_ptr<RealConnection> connection_;
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   ReplicaPosition position_;
   bool loading_ = false;          // the connection's transaction is a load's
   std::size_t load_records_ = 0;  // in that transaction
@@ -156,7 +156,7 @@ Result<void> RealReplica::publish() {
     HANSA_TRY(const bool row, read.step());
     if (row) now.origin = std::string(read.column_text(0));
   }
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   position_ = std::move(now);
   return {};
 }

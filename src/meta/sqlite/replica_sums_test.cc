@@ -2,16 +2,16 @@
 #include <gtest/gtest.h>
 
 #include "meta/sqlite/replica.h"
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::meta::sqlite {
 namespace {
 
-std::unique_ptr<Replica> holding(sim::SimRig& rig, Logger& log, const std::string& name,
+std::unique_ptr<Replica> holding(sim::SimHarness& harness, Logger& log, const std::string& name,
                                  const std::vector<std::string>& keys) {
   DatabaseOptions options;
-  options.path = rig.folder() + "/" + name;
-  auto replica = Replica::open(rig.disk(), rig.clock(), log, options, {}).value();
+  options.path = harness.directory() + "/" + name;
+  auto replica = Replica::open(harness.disk(), harness.clock(), log, options, {}).value();
   std::vector<KeyValue> records;
   for (const auto& key : keys) records.push_back({.key = key, .value = "1", .create = 5, .mod = 5, .version = 1});
   EXPECT_TRUE(replica->begin_load());
@@ -22,10 +22,10 @@ std::unique_ptr<Replica> holding(sim::SimRig& rig, Logger& log, const std::strin
 
 // The end of a lease moves no version of `head`, so that views which are compared may differ in it.
 TEST(ReplicaSums, OfAPartAreOfTheSameRecordsWhateverLeasedKeysLieBetween) {
-  sim::SimRig rig;
+  sim::SimHarness harness;
   NullLogger log;
-  const auto one = holding(rig, log, "one.db", {"a", "alive/n", "b", "c", "tag/a", "tag/b", "task/t"});
-  const auto other = holding(rig, log, "other.db", {"a", "b", "c", "tag/a", "tag/b"});
+  const auto one = holding(harness, log, "one.db", {"a", "alive/n", "b", "c", "tag/a", "tag/b", "task/t"});
+  const auto other = holding(harness, log, "other.db", {"a", "b", "c", "tag/a", "tag/b"});
   std::string after;
   for (const std::string last : {"b", "tag/a", ""}) {
     const auto mine = one->sums({.after = after, .to = {}, .limit = 2}).value();
@@ -37,9 +37,9 @@ TEST(ReplicaSums, OfAPartAreOfTheSameRecordsWhateverLeasedKeysLieBetween) {
 }
 
 TEST(ReplicaSums, OfAPartLeaveOutItsFirstKeyAndEndWithItsLast) {
-  sim::SimRig rig;
+  sim::SimHarness harness;
   NullLogger log;
-  const auto replica = holding(rig, log, "one.db", {"a", "b", "c", "d"});
+  const auto replica = holding(harness, log, "one.db", {"a", "b", "c", "d"});
   std::vector<std::string> parts;
   for (const auto& [part, sum] : replica->sums({.after = "a", .to = "c"}).value().sums) parts.push_back(part);
   EXPECT_EQ(parts, (std::vector<std::string>{"b", "c"}));

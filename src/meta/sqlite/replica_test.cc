@@ -7,7 +7,7 @@
 #include <limits>
 #include <map>
 
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::meta::sqlite {
 namespace {
@@ -89,15 +89,15 @@ class Origin {
   }
 };
 
-template <class Rig>
+template <class Harness>
 class ReplicaTest : public ::testing::Test {
  protected:
-  std::string path() const { return rig.folder() + "/view.db"; }
+  std::string path() const { return harness.directory() + "/view.db"; }
   std::unique_ptr<Replica> open(const std::string& at) {
     DatabaseOptions options;
     options.path = at;
     options.checkpoint_pages = 20;
-    auto opened = Replica::open(rig.disk(), rig.clock(), log, options, {&mirror});
+    auto opened = Replica::open(harness.disk(), harness.clock(), log, options, {&mirror});
     EXPECT_TRUE(opened) << describe(opened.error());
     return opened ? std::move(*opened) : nullptr;
   }
@@ -144,14 +144,14 @@ class ReplicaTest : public ::testing::Test {
     return replica->finish_load(origin.revision, "origin");
   }
 
-  Rig rig;
+  Harness harness;
   NullLogger log;
   Mirror mirror;
   Origin origin;
   std::unique_ptr<Replica> replica;
 };
-using Rigs = ::testing::Types<sim::RealRig, sim::SimRig>;
-TYPED_TEST_SUITE(ReplicaTest, Rigs);
+using Harnesses = ::testing::Types<sim::RealHarness, sim::SimHarness>;
+TYPED_TEST_SUITE(ReplicaTest, Harnesses);
 
 TYPED_TEST(ReplicaTest, ShowsWhatItWasFedWithTheRevisionsOfItsOrigin) {
   EXPECT_EQ(this->replica->position().revision, 0U);
@@ -326,7 +326,7 @@ TYPED_TEST(ReplicaTest, ACopyIsOfOneRevisionThoughWritesGoOnAndOpensAsAReplica) 
   }
   ASSERT_TRUE(this->replica->set_origin("origin"));
   const auto reader = this->replica->read().value();
-  const std::string copy = this->rig.folder() + "/copy.db";
+  const std::string copy = this->harness.directory() + "/copy.db";
   ASSERT_TRUE(this->replica->copy_to(copy));
   EXPECT_EQ(this->replica->copy_to(copy).error().code, ErrorCode::exists);
   {
@@ -343,7 +343,7 @@ TYPED_TEST(ReplicaTest, ACopyIsOfOneRevisionThoughWritesGoOnAndOpensAsAReplica) 
 }
 
 TYPED_TEST(ReplicaTest, SumsAreEqualExactlyWhereTheRecordsAre) {
-  const std::string other_path = this->rig.folder() + "/other.db";
+  const std::string other_path = this->harness.directory() + "/other.db";
   const auto other = this->open(other_path);
   const auto first = this->origin.change({{"tag/a", "1"}, {"link/a", "1"}, {"layout", "1"}});
   const auto second = this->origin.change({{"tag/b", "2"}, {"alive/n", "1"}, {"task/t", "1"}});
@@ -378,9 +378,9 @@ TYPED_TEST(ReplicaTest, SumsAreEqualExactlyWhereTheRecordsAre) {
 
 // ---- accidents --------------------------------------------------------------------------------------------------
 
-class ReplicaAccident : public ReplicaTest<sim::SimRig> {
+class ReplicaAccident : public ReplicaTest<sim::SimHarness> {
  protected:
-  sim::SimDisk& disk() { return static_cast<sim::SimDisk&>(rig.disk()); }
+  sim::SimDisk& disk() { return static_cast<sim::SimDisk&>(harness.disk()); }
   void damage(const std::string& file) {
     const std::uint64_t size = disk().info(file).value().size;
     for (std::uint64_t at = 100; at < size; at += 4096) disk().flip(file, at);
@@ -396,7 +396,7 @@ class ReplicaAccident : public ReplicaTest<sim::SimRig> {
 };
 
 TEST_F(ReplicaAccident, AfterAPowerCutItStandsAtAnEarlierRevisionAndTheFeedBringsItBack) {
-  ASSERT_TRUE(disk().sync_directory(rig.folder()));
+  ASSERT_TRUE(disk().sync_directory(harness.directory()));
   const auto sets = history(60);
   for (std::size_t i = 0; i < sets.size(); ++i) {
     apply({sets[i]});
@@ -485,7 +485,7 @@ TEST_F(ReplicaAccident, AProjectionOfANewSchemaIsFilledFromTheRecords) {
   Mirror newer(2);
   DatabaseOptions options;
   options.path = path();
-  replica = Replica::open(rig.disk(), rig.clock(), log, options, {&newer}).value();
+  replica = Replica::open(harness.disk(), harness.clock(), log, options, {&newer}).value();
   EXPECT_EQ(newer.applied, static_cast<int>(origin.records.size()));
   expect_truth(*replica);
   replica.reset();

@@ -5,10 +5,8 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
-#include <condition_variable>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <set>
 #include <thread>
 
@@ -17,6 +15,7 @@
 #include "meta/sqlite/log_check.h"
 #include "meta/sqlite/vfs.h"
 #include "meta/sqlite/writer.h"
+#include "base/mutex.h"
 
 namespace hansa::meta::sqlite {
 namespace {
@@ -88,15 +87,15 @@ class RealStore final : public Store {
   std::shared_ptr<Feed> feed_;
   std::atomic<Revision> revision_ = 0;
 
-  std::mutex mutex_;
-  std::condition_variable work_;
+  Mutex mutex_;
+  ConditionVariable work_;
   std::deque<Waiting> queue_;
   std::vector<LeaseId> ended_leases_;
   std::set<LeaseId> live_leases_;
   LeaseId last_lease_ = 0;
   bool closing_ = false;
   std::vector<LeaseId> unfinished_leases_;  // of the writer: their keys could not be deleted yet
-  std::mutex draining_;                     // one drain at a time (without an own thread)
+  Mutex draining_;                     // one drain at a time (without an own thread)
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);
   std::thread thread_;
 };
@@ -148,7 +147,7 @@ Result<void> RealStore::check_last_log() {
 }
 
 Result<void> RealStore::enqueue(Waiting waiting) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (closing_) return make_error(ErrorCode::unavailable, "the metadata store is closed");
   if (queue_.size() >= options_.max_waiting) {
     return make_error(ErrorCode::too_many, "too many metadata commits wait; try again later");
@@ -176,7 +175,7 @@ io::Task<Result<std::unique_ptr<Lease>>> RealStore::lease(io::Duration) {
   io::TaskContext& context = co_await io::current_context();
   LeaseId id = 0;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     id = ++last_lease_;
     live_leases_.insert(id);
   }
@@ -185,7 +184,7 @@ io::Task<Result<std::unique_ptr<Lease>>> RealStore::lease(io::Duration) {
 
 void RealStore::end_lease(LeaseId id, io::Executor& executor) {
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     live_leases_.erase(id);
     ended_leases_.push_back(id);
     work_.notify_one();
@@ -203,7 +202,7 @@ void RealStore::drain_soon(io::Executor& executor) {
 
 void RealStore::close() {
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     closing_ = true;
     work_.notify_one();
   }
@@ -214,15 +213,15 @@ void RealStore::serve() {
   if (options_.on_own_thread) options_.on_own_thread();
   while (true) {
     {
-      std::unique_lock lock(mutex_);
-      work_.wait(lock, [this] { return closing_ || !queue_.empty() || !ended_leases_.empty(); });
+      MutexLock lock(mutex_);
+      while (!(closing_ || !queue_.empty() || !ended_leases_.empty())) work_.wait(mutex_);
     }
     if (!work_once()) return;
   }
 }
 
 void RealStore::drain() {
-  const std::lock_guard one(draining_);
+  const MutexLock one(draining_);
   while (work_once()) {
   }
 }
@@ -231,7 +230,7 @@ bool RealStore::work_once() {
   std::vector<Waiting> group;
   std::vector<LeaseId> ended;
   {
-    const std::lock_guard guard(mutex_);
+    const MutexLock guard(mutex_);
     ended = std::exchange(ended_leases_, {});
     while (!queue_.empty() && group.size() < options_.max_group) {
       group.push_back(std::move(queue_.front()));

@@ -7,7 +7,6 @@
 #include <atomic>
 #include <chrono>
 #include <cstring>
-#include <mutex>
 #include <new>
 
 #include "meta/sqlite/gathering_file.h"
@@ -31,7 +30,7 @@ struct Open {
   std::shared_ptr<Vfs::PathState> state;
   bool main = false;
   bool wal = false;
-  std::atomic<bool> name_may_be_lost = true;  // its folder was not synced since it was opened
+  std::atomic<bool> name_may_be_lost = true;  // its directory was not synced since it was opened
 };
 struct Handle {
   sqlite3_file base;
@@ -44,7 +43,7 @@ Vfs& of(sqlite3_vfs* vfs) {
   return *static_cast<Vfs*>(vfs->pAppData);
 }
 
-std::string folder_of(const std::string& path) {
+std::string directory_of(const std::string& path) {
   const auto slash = path.rfind('/');
   return slash == 0 || slash == std::string::npos ? "/" : path.substr(0, slash);
 }
@@ -168,7 +167,7 @@ int sync_file(sqlite3_file* file, int) {
   auto synced = open.file->sync();
   if (!synced) return code_of(synced.error(), SQLITE_IOERR_FSYNC);
   if (open.name_may_be_lost.exchange(false)) {
-    auto named = open.vfs->disk().sync_directory(folder_of(open.path));
+    auto named = open.vfs->disk().sync_directory(directory_of(open.path));
     if (!named) {
       open.name_may_be_lost = true;
       return SQLITE_IOERR_DIR_FSYNC;
@@ -259,12 +258,12 @@ int open_file(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
   return SQLITE_OK;
 }
 
-int delete_file(sqlite3_vfs* vfs, const char* path, int sync_folder) {
+int delete_file(sqlite3_vfs* vfs, const char* path, int sync_directory) {
   io::Disk& disk = of(vfs).disk();
   of(vfs).state_of(path)->forget_from(0);
   auto removed = disk.remove(path);
   if (!removed) return removed.error().code == ErrorCode::not_found ? SQLITE_IOERR_DELETE_NOENT : SQLITE_IOERR_DELETE;
-  if (sync_folder != 0 && !disk.sync_directory(folder_of(path))) return SQLITE_IOERR_DIR_FSYNC;
+  if (sync_directory != 0 && !disk.sync_directory(directory_of(path))) return SQLITE_IOERR_DIR_FSYNC;
   return SQLITE_OK;
 }
 
@@ -346,7 +345,7 @@ Vfs::~Vfs() {
 }
 
 std::shared_ptr<Vfs::PathState> Vfs::state_of(const std::string& path) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   auto& known = states_[path];
   auto state = known.lock();
   if (!state) known = state = std::make_shared<PathState>();
@@ -369,7 +368,7 @@ Result<bool> Vfs::settle(const std::string& path) {
     offset += count;
   }
   HANSA_CHECK(file.sync());
-  HANSA_CHECK(disk_.sync_directory(folder_of(path)));
+  HANSA_CHECK(disk_.sync_directory(directory_of(path)));
   return offset > 0;
 }
 

@@ -5,7 +5,7 @@
 //    in the WAL are summed in memory when they are written or first read (recovery checks them on its own).
 //  - Locks and the WAL index live in this process's memory, shared by the connections of one Vfs: another process is
 //    kept out by the directory lock of the node.
-//  - The first sync of a handle also syncs the folder: the name may be newer than the last power cut.
+//  - The first sync of a handle also syncs the directory: the name may be newer than the last power cut.
 //  - A process that died after a failed sync leaves a WAL whose bytes may be in the system's memory only, and the
 //    system then says that there is nothing to sync. settle() writes it again before SQLite reads it (P1).
 //  - SQLite draws the salts of WAL headers from its process-wide generator, not from here: they never decide anything.
@@ -16,11 +16,11 @@
 #include <atomic>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "io/clock.h"
 #include "io/disk.h"
+#include "base/mutex.h"
 
 struct sqlite3_vfs;
 
@@ -58,7 +58,7 @@ class Vfs {
   const LogWrites log_writes_;
   std::string name_;
   std::unique_ptr<sqlite3_vfs> vfs_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::map<std::string, std::weak_ptr<PathState>> states_;
   std::atomic<bool> met_damage_ = false;
 };

@@ -32,7 +32,7 @@ std::uint64_t page_sum(ConstBytes bytes, std::uint64_t seed) {
 }
 
 int Vfs::PathState::lock(const void* owner, int level) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   auto held = levels_.find(owner);
   if (held != levels_.end() && held->second >= level) return SQLITE_OK;
   for (const auto& [other, other_level] : levels_) {
@@ -51,7 +51,7 @@ int Vfs::PathState::lock(const void* owner, int level) {
 }
 
 void Vfs::PathState::unlock(const void* owner, int level) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (level == SQLITE_LOCK_NONE) {
     levels_.erase(owner);
   } else if (auto held = levels_.find(owner); held != levels_.end()) {
@@ -60,12 +60,12 @@ void Vfs::PathState::unlock(const void* owner, int level) {
 }
 
 bool Vfs::PathState::reserved() const {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return std::ranges::any_of(levels_, [](const auto& entry) { return entry.second >= SQLITE_LOCK_RESERVED; });
 }
 
 int Vfs::PathState::map_region(int region, int size, bool extend, void** out) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   *out = nullptr;
   const auto index = static_cast<std::size_t>(region);
   if (index >= regions_.size()) {
@@ -77,7 +77,7 @@ int Vfs::PathState::map_region(int region, int size, bool extend, void** out) {
 }
 
 int Vfs::PathState::lock_shm(const void* owner, int first, int count, bool exclusive) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   const auto range = std::span(shm_).subspan(static_cast<std::size_t>(first), static_cast<std::size_t>(count));
   for (const auto& slot : range) {
     if (slot.exclusive != nullptr && slot.exclusive != owner) return SQLITE_BUSY;
@@ -95,7 +95,7 @@ int Vfs::PathState::lock_shm(const void* owner, int first, int count, bool exclu
 }
 
 void Vfs::PathState::unlock_shm(const void* owner, int first, int count, bool exclusive) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   for (auto& slot : std::span(shm_).subspan(static_cast<std::size_t>(first), static_cast<std::size_t>(count))) {
     if (exclusive) {
       if (slot.exclusive == owner) slot.exclusive = nullptr;
@@ -106,7 +106,7 @@ void Vfs::PathState::unlock_shm(const void* owner, int first, int count, bool ex
 }
 
 void Vfs::PathState::unmap(const void* owner, bool forget) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   for (auto& slot : shm_) {
     if (slot.exclusive == owner) slot.exclusive = nullptr;
     slot.shared.erase(owner);
@@ -115,12 +115,12 @@ void Vfs::PathState::unmap(const void* owner, bool forget) {
 }
 
 void Vfs::PathState::remember(std::uint64_t offset, ConstBytes page) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   sums_[offset] = page_sum(page, offset);
 }
 
 void Vfs::PathState::forget_range(std::uint64_t offset, std::uint64_t length) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   auto from = sums_.upper_bound(offset);
   // The page before may reach into the range.
   if (from != sums_.begin() && std::prev(from)->first + page_size > offset) --from;
@@ -128,13 +128,13 @@ void Vfs::PathState::forget_range(std::uint64_t offset, std::uint64_t length) {
 }
 
 void Vfs::PathState::forget_from(std::uint64_t offset) {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   sums_.erase(sums_.lower_bound(offset), sums_.end());
 }
 
 bool Vfs::PathState::matches(std::uint64_t offset, ConstBytes page) {
   const std::uint64_t sum = page_sum(page, offset);
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   const auto [known, inserted] = sums_.try_emplace(offset, sum);
   return inserted || known->second == sum;
 }

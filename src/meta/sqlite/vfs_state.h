@@ -6,11 +6,11 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <vector>
 
 #include "base/bytes.h"
 #include "meta/sqlite/vfs.h"
+#include "base/mutex.h"
 
 namespace hansa::meta::sqlite {
 
@@ -41,7 +41,7 @@ struct Vfs::PathState {
     const void* exclusive = nullptr;
     std::map<const void*, int> shared;
   };
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::map<const void*, int> levels_;  // level of each handle that holds one
   std::vector<std::unique_ptr<char[]>> regions_;
   std::array<ShmLock, shm_locks> shm_;

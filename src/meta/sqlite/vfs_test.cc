@@ -6,7 +6,7 @@
 #include <future>
 
 #include "meta/sqlite/database_impl.h"
-#include "meta/sqlite/testing/beds.h"
+#include "meta/sqlite/testing/fixtures.h"
 #include "meta/sqlite/vfs_state.h"
 
 namespace hansa::meta::sqlite::testing {
@@ -18,10 +18,10 @@ TEST(VfsLocks, AReaderOutwaitsAStalledWriterHoweverManyOtherLocksAreReleased) {
   constexpr int first_read_lock = 3;
   constexpr int read_locks = 5;
   constexpr int releases = 500;  // SQLite tries a hundred times
-  sim::RealRig rig;
-  Vfs vfs(rig.disk(), rig.clock());
+  sim::RealHarness harness;
+  Vfs vfs(harness.disk(), harness.clock());
   DatabaseOptions options;
-  options.path = rig.folder() + "/meta.db";
+  options.path = harness.directory() + "/meta.db";
   const auto writer = RealConnection::open(vfs, options, RealConnection::Role::writer).value();
   ASSERT_TRUE(writer->execute("CREATE TABLE t(x)"));
   const auto reader = RealConnection::open(vfs, options, RealConnection::Role::reader).value();

@@ -40,7 +40,7 @@ ViewFile::ViewFile(io::Disk& disk, io::Clock& clock, Logger& log, DatabaseOption
       opened_(std::make_shared<Opened>(disk_, clock_, options_)) {}
 
 std::shared_ptr<ViewFile::Opened> ViewFile::opened() {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   return opened_;
 }
 
@@ -77,7 +77,7 @@ Result<void> ViewFile::copy_to(const std::string& path) {
 }
 
 Result<void> ViewFile::put_aside() {
-  const std::lock_guard guard(mutex_);
+  const MutexLock guard(mutex_);
   if (opened_.use_count() > 1) {
     return make_error(ErrorCode::unavailable, "the view " + options_.path + " is damaged and still read; try again");
   }

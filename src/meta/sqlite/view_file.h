@@ -6,11 +6,11 @@
 
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "base/log.h"
 #include "meta/sqlite/database_impl.h"
+#include "base/mutex.h"
 
 namespace hansa::meta::sqlite {
 
@@ -46,7 +46,7 @@ class ViewFile {
   const DatabaseOptions options_;
   std::atomic<bool> damaged_ = false;
   std::atomic<bool> whole_ = true;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::shared_ptr<Opened> opened_;  // shared with every reader
 };
 

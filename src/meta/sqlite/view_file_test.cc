@@ -4,18 +4,18 @@
 #include <gtest/gtest.h>
 
 #include "meta/sqlite/record_tables.h"
-#include "sim/ports/contract_rigs_test.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::meta::sqlite {
 namespace {
 
 // Nearly all that is asked of a view are queries of its own tables.
 TEST(ViewFile, KnowsDamageThatOnlyAQueryMetAndBeginsAnewWithoutIt) {
-  sim::SimRig rig;
+  sim::SimHarness harness;
   NullLogger log;
   DatabaseOptions options;
-  options.path = rig.folder() + "/view.db";
-  ViewFile file(rig.disk(), rig.clock(), log, options);
+  options.path = harness.directory() + "/view.db";
+  ViewFile file(harness.disk(), harness.clock(), log, options);
   ASSERT_TRUE(file.open());
   {
     const auto writer = file.connect(RealConnection::Role::writer).value();
@@ -27,7 +27,7 @@ TEST(ViewFile, KnowsDamageThatOnlyAQueryMetAndBeginsAnewWithoutIt) {
   }
   auto view = file.read();
   ASSERT_TRUE(view);
-  auto& disk = static_cast<sim::SimDisk&>(rig.disk());
+  auto& disk = static_cast<sim::SimDisk&>(harness.disk());
   const std::uint64_t size = disk.info(options.path).value().size;
   for (std::uint64_t at = 100; at < size; at += page_size) disk.flip(options.path, at);
   EXPECT_FALSE(file.damaged());

@@ -1,4 +1,4 @@
-// Real etcd servers for tests, on free loopback ports and in temporary folders; ended and removed by the destructor.
+// Real etcd servers for tests, on free loopback ports and in temporary directories; ended and removed by the destructor.
 // Header only, so that it is in no product library. A server that cannot be started stops the test program.
 #pragma once
 
@@ -87,25 +87,25 @@ class EtcdServer {
  public:
   explicit EtcdServer(ServerOptions options) : options_(std::move(options)) {
     std::string pattern = variable("TMPDIR", "/tmp") + "/hansa-etcd-XXXXXX";
-    HANSA_ASSERT(::mkdtemp(pattern.data()) != nullptr, "a test of etcd needs a temporary folder");
-    folder_ = pattern;
+    HANSA_ASSERT(::mkdtemp(pattern.data()) != nullptr, "a test of etcd needs a temporary directory");
+    directory_ = pattern;
   }
   ~EtcdServer() {
     kill();
-    run({"rm", "-rf", "--", folder_});
+    run({"rm", "-rf", "--", directory_});
   }
   EtcdServer(const EtcdServer&) = delete;
   EtcdServer& operator=(const EtcdServer&) = delete;
 
-  const std::string& folder() const { return folder_; }
+  const std::string& directory() const { return directory_; }
   std::string endpoint() const { return options_.scheme + "://127.0.0.1:" + std::to_string(client_port_); }
   std::string member() const { return options_.name + "=" + peer_url(); }  // as in --initial-cluster
   std::string peer_url() const { return "http://127.0.0.1:" + std::to_string(peer_port_); }
-  std::string log() const { return folder_ + "/log"; }
+  std::string log() const { return directory_ + "/log"; }
 
   // Starts it, or starts it again on its data. `cluster`: as --initial-cluster; empty: alone.
   void start(const std::string& cluster = "") {
-    std::vector<std::string> words = {options_.binary, "--name", options_.name, "--data-dir", folder_ + "/data"};
+    std::vector<std::string> words = {options_.binary, "--name", options_.name, "--data-dir", directory_ + "/data"};
     for (const char* flag : {"--listen-client-urls", "--advertise-client-urls"}) {
       words.insert(words.end(), {flag, endpoint()});
     }
@@ -147,12 +147,12 @@ class EtcdServer {
   // With Debian's etcdctl.
   bool control(std::vector<std::string> words) const {
     words.insert(words.begin(), {"env", "ETCDCTL_API=3", "etcdctl", "--endpoints=" + endpoint()});
-    return run(words, folder_ + "/etcdctl.log");
+    return run(words, directory_ + "/etcdctl.log");
   }
 
  private:
   ServerOptions options_;
-  std::string folder_;
+  std::string directory_;
   int client_port_ = reserve_port();
   int peer_port_ = reserve_port();
   pid_t pid_ = 0;

@@ -1,0 +1,398 @@
+// Each row of the commit table against its conflicting partner: two plans of one snapshot, carried out in both orders.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <functional>
+
+#include "catalog/testing/fixture.h"
+#include "catalog/plan/plan_retention.h"
+
+namespace hansa::catalog {
+namespace {
+
+using testing::Fixture;
+using testing::digest;
+using testing::image;
+using testing::index;
+using testing::name;
+using testing::tag;
+
+// `late`: only the first conflicts, when the second came before it (it compares what the second writes, no more).
+enum class Clash { never, late, always };
+
+struct Race {
+  const char* what;
+  std::function<void(Fixture&)> before;
+  std::function<Planner(Fixture&)> first;
+  std::function<Planner(Fixture&)> second;
+  Clash clash;
+};
+
+void common(Fixture& fixture) {
+  fixture.link("app", "layer");
+  fixture.link("app", "other");
+  fixture.put("app", "m1", image({"layer"}), {"latest"});
+  fixture.put("app", "m2", image({"layer"}));
+}
+void aged(Fixture& fixture) {
+  common(fixture);
+  fixture.link("app", "old");
+  fixture.tick(10);
+}
+
+Planner put_new(Fixture& fixture) {
+  return fixture.putting("app", "new", image({"layer"}), {"new"});
+}
+Planner sweep_old(Fixture& fixture) {
+  return fixture.sweeping("app", {{SweepKind::link, digest("old"), {}}});
+}
+Planner sweep_m2(Fixture& fixture) {
+  return fixture.sweeping("app", {{SweepKind::manifest, digest("m2"), {}}});
+}
+void swept(Fixture& fixture) {
+  aged(fixture);
+  fixture.must(fixture.sweeping("app", {{SweepKind::manifest, digest("m2"), {}}}));
+  fixture.tick(10);
+}
+Planner expire_latest(Fixture& fixture) {
+  const Revision mod = fixture.now().tag_record(name("app"), tag("latest")).value()->mod;
+  return [mod](const Planning& p) { return plan_expire(p, name("app"), {{tag("latest"), mod}}); };
+}
+void expired(Fixture& fixture) {
+  common(fixture);
+  fixture.must(expire_latest(fixture));
+}
+Planner put_back_m2(Fixture&) {
+  return [](const Planning& p) { return plan_put_back_manifest(p, name("app"), digest("m2")); };
+}
+Planner put_back_latest(Fixture&) {
+  return [](const Planning& p) { return plan_put_back_tag(p, name("app"), tag("latest")); };
+}
+Planner restart(Fixture& fixture) {
+  return [record = fixture.node_record()](const Planning& p) { return plan_node_start(p, "n1", record); };
+}
+
+const std::vector<Race>& races() {
+  using B = Fixture;
+  static const std::vector<Race> all = {
+      {"pushes never conflict", common, put_new, [](B& b) { return b.putting("app", "n2", image({"other"}), {"n2"}); },
+       Clash::never},
+      {"pushes of one tag do", common, put_new, [](B& b) { return b.putting("app", "n2", image({"other"}), {"new"}); },
+       Clash::always},
+      {"pushes of one manifest do", common, put_new, [](B& b) { return b.putting("app", "new", image({"layer"})); },
+       Clash::always},
+      {"push and manifest delete", common, put_new, [](B& b) { return b.deleting_manifest("app", "m2"); },
+       Clash::always},
+      {"push and blob delete", common, put_new, [](B& b) { return b.deleting_blob("app", "other"); }, Clash::always},
+      {"push and sweep of a link", aged, put_new, sweep_old, Clash::always},
+      {"push and sweep of a manifest", aged, put_new, sweep_m2, Clash::always},
+      {"index push and sweep of its child", aged, [](B& b) { return b.putting("app", "idx", index({"m2"})); }, sweep_m2,
+       Clash::always},
+      {"push and tick", common, put_new, [](B& b) { return b.ticking(); }, Clash::late},
+      {"push and restart of the node", common, put_new, restart, Clash::late},
+      {"push in another repository and delete", common, [](B& b) { return b.putting("else", "e", image({}), {"e"}); },
+       [](B& b) { return b.deleting_manifest("app", "m2"); }, Clash::never},
+      {"uploads of two blobs", common, [](B& b) { return b.linking("app", "x"); },
+       [](B& b) { return b.linking("app", "y"); }, Clash::never},
+      {"uploads of one blob", common, [](B& b) { return b.linking("app", "x"); },
+       [](B& b) { return b.linking("app", "x"); }, Clash::always},
+      {"uploads that found one repository", common, [](B& b) { return b.linking("fresh", "x"); },
+       [](B& b) { return b.linking("fresh", "y"); }, Clash::always},
+      {"upload and push", common, [](B& b) { return b.linking("app", "x"); }, put_new, Clash::never},
+      {"upload and tick", common, [](B& b) { return b.linking("app", "x"); }, [](B& b) { return b.ticking(); },
+       Clash::late},
+      {"upload and restart of the node", common, [](B& b) { return b.linking("app", "x"); }, restart, Clash::late},
+      {"upload and delete of the same blob", common, [](B& b) { return b.linking("app", "other"); },
+       [](B& b) { return b.deleting_blob("app", "other"); }, Clash::always},
+      {"upload and sweep of the same blob", aged, [](B& b) { return b.linking("app", "old"); }, sweep_old,
+       Clash::always},
+      {"upload and sweep of another", aged, [](B& b) { return b.linking("app", "x"); }, sweep_old, Clash::never},
+      {"mount and delete of its source", common, [](B& b) { return b.mounting("copy", "app", "other"); },
+       [](B& b) { return b.deleting_blob("app", "other"); }, Clash::late},
+      {"mount and tick", common, [](B& b) { return b.mounting("copy", "app", "other"); },
+       [](B& b) { return b.ticking(); }, Clash::late},
+      {"HEAD renewal and sweep", aged, [](B& b) { return b.renewing_blob("app", "old"); }, sweep_old, Clash::always},
+      {"HEAD renewal and push", aged, [](B& b) { return b.renewing_blob("app", "old"); }, put_new, Clash::never},
+      {"HEAD renewal and tick", aged, [](B& b) { return b.renewing_blob("app", "old"); },
+       [](B& b) { return b.ticking(); }, Clash::late},
+      {"tag delete and push of the tag", common, [](B& b) { return b.deleting_tag("app", "latest"); },
+       [](B& b) { return b.putting("app", "m2", image({"layer"}), {"latest"}); }, Clash::always},
+      {"tag delete and push of another", common, [](B& b) { return b.deleting_tag("app", "latest"); }, put_new,
+       Clash::never},
+      {"tag delete and delete of its manifest", common, [](B& b) { return b.deleting_tag("app", "latest"); },
+       [](B& b) { return b.deleting_manifest("app", "m1"); }, Clash::always},
+      {"two deletes in a repository", common, [](B& b) { return b.deleting_manifest("app", "m2"); },
+       [](B& b) { return b.deleting_blob("app", "other"); }, Clash::always},
+      {"two sweeps", aged, sweep_old, sweep_m2, Clash::always},
+      {"expiry of a tag and a push of it", common, expire_latest,
+       [](B& b) { return b.putting("app", "m2", image({"layer"}), {"latest"}); }, Clash::always},
+      {"expiry of a tag and a push of another", common, expire_latest, put_new, Clash::never},
+      {"undo of a sweep and the sweep of its grave", swept, put_back_m2,
+       [](B& b) { return b.sweeping("app", {{SweepKind::tombstone, digest("m2"), {}}}); }, Clash::always},
+      {"undo of a sweep and a blob delete", swept, put_back_m2, [](B& b) { return b.deleting_blob("app", "other"); },
+       Clash::always},
+      {"undo of an expiry and a push of the tag", expired, put_back_latest,
+       [](B& b) { return b.putting("app", "m2", image({"layer"}), {"latest"}); }, Clash::always},
+      {"undo of an expiry and a delete of its manifest", expired, put_back_latest,
+       [](B& b) { return b.deleting_manifest("app", "m1"); }, Clash::always},
+      {"two ticks", common, [](B& b) { return b.ticking(); }, [](B& b) { return b.ticking(); }, Clash::always},
+      {"two starts of a node", common, restart, restart, Clash::always},
+  };
+  return all;
+}
+
+Plan planned(const Planner& planner, Snapshot& view, const std::string& operation) {
+  auto plan = planner(Planning{view, operation, {}});
+  EXPECT_TRUE(plan) << describe(plan.error());
+  EXPECT_TRUE(plan && plan->commit) << "nothing to do";
+  return plan ? *std::move(plan) : Plan{};
+}
+
+void run(const Race& race, bool swapped) {
+  SCOPED_TRACE(std::string(race.what) + (swapped ? ", swapped" : ""));
+  Fixture fixture;
+  race.before(fixture);
+  Planner a = race.first(fixture);
+  Planner b = race.second(fixture);
+  if (swapped) std::swap(a, b);
+  Plan one;
+  Plan two;
+  {
+    Snapshot view = fixture.now();
+    one = planned(a, view, "one");
+    two = planned(b, view, "two");
+  }
+  ASSERT_TRUE(one.commit && two.commit);
+  EXPECT_FALSE(fixture.conflicts(one));
+  EXPECT_EQ(fixture.conflicts(two), race.clash == Clash::always || (race.clash == Clash::late && swapped));
+}
+
+TEST(CommitTable, PartnersConflictExactlyWhereTheyMust) {
+  for (const Race& race : races()) {
+    run(race, false);
+    run(race, true);
+  }
+}
+
+TEST(CommitTable, TwoFoundersConflict) {
+  Fixture fixture(false);
+  const auto founding = [](std::string id) -> Planner {
+    return [id](const Planning& p) { return plan_first_start(p, id, NodeRecord{}, Fixture::tick_length); };
+  };
+  Plan one;
+  Plan two;
+  {
+    Snapshot view = fixture.now();
+    one = planned(founding("a"), view, "one");
+    two = planned(founding("b"), view, "two");
+  }
+  EXPECT_FALSE(fixture.conflicts(one));
+  EXPECT_TRUE(fixture.conflicts(two));
+  EXPECT_EQ(fixture.refusal(founding("b")), ErrorCode::exists);
+}
+
+TEST(CommitTable, BeforeTheFirstStartNothingCanBePushed) {
+  Fixture fixture(false);
+  EXPECT_EQ(fixture.refusal(fixture.linking("app", "x")), ErrorCode::unavailable);
+}
+
+TEST(CommitTable, ASweepOfADeposedLeaderDoesNothing) {
+  Fixture fixture;
+  aged(fixture);
+  const TaskHold hold{keys::task("sweep"), 999};  // leadership that is not ours
+  Plan plan;
+  {
+    Snapshot view = fixture.now();
+    plan = planned(
+        [hold](const Planning& p) {
+          return plan_sweep(p, name("app"), {{SweepKind::link, digest("old"), {}}}, SweepRules{}, hold);
+        },
+        view, "one");
+  }
+  EXPECT_TRUE(fixture.conflicts(plan));
+}
+
+TEST(CommitTable, EveryWrittenKeyIsComparedExceptTheOuterDoor) {
+  for (const Race& race : races()) {
+    SCOPED_TRACE(race.what);
+    Fixture fixture;
+    race.before(fixture);
+    Snapshot view = fixture.now();
+    const Plan plan = planned(race.second(fixture), view, "op");
+    ASSERT_TRUE(plan.commit);
+    const auto compared = [&plan](std::string_view key) {
+      return std::ranges::any_of(plan.commit->compares, [key](const meta::Compare& c) { return c.key == key; });
+    };
+    for (const meta::Put& put : plan.commit->puts) {
+      EXPECT_EQ(compared(put.key), !put.key.starts_with("in/")) << put.key;
+      EXPECT_TRUE(written_by(put.value, "op")) << put.key;
+    }
+    for (const std::string& key : plan.commit->deletes) EXPECT_TRUE(compared(key)) << key;
+  }
+}
+
+// ---- refusals ---------------------------------------------------------------------------------------------------
+
+TEST(Plans, AnOldReceiptMustBeRenewed) {
+  Fixture fixture;
+  const Planner stale = fixture.linking("app", "x");
+  fixture.tick(1);
+  fixture.must(stale);  // one tick old: counts
+  fixture.tick(1);
+  EXPECT_EQ(fixture.refusal(stale), ErrorCode::conflict);
+  LinkUpload other_disk{name("app"), digest("x"), 1, {{"n1", "disk-of-before", fixture.catalog->newest_tick()}}};
+  EXPECT_EQ(fixture.refusal([=](const Planning& p) { return plan_link(p, other_disk); }), ErrorCode::conflict);
+}
+
+TEST(Plans, APushNeedsEverythingItRefersTo) {
+  Fixture fixture;
+  fixture.link("app", "layer");
+  fixture.link("elsewhere", "foreign");
+  EXPECT_EQ(fixture.refusal(fixture.putting("app", "m", image({"layer", "foreign"}))), ErrorCode::missing_reference);
+  EXPECT_EQ(fixture.refusal(fixture.putting("app", "i", index({"m"}))), ErrorCode::missing_reference);
+  auto with_foreign = image({"layer"});
+  with_foreign->foreign.push_back(testing::blob("foreign"));
+  fixture.put("app", "m", with_foreign);
+  fixture.put("app", "i", index({"m"}));
+  EXPECT_FALSE(fixture.now().blob(name("app"), digest("foreign")).value());  // named, but not here
+}
+
+TEST(Plans, RightsAndPreconditionsSeeWhatEachTagShows) {
+  Fixture fixture;
+  fixture.link("app", "layer");
+  fixture.put("app", "m1", image({"layer"}), {"a"});
+  auto put = fixture.push("app", "m2", image({"layer"}), {"a", "b"});
+  std::vector<std::string> asked;
+  put.may_put_tag = [&asked](const oci::Tag& t, const oci::Digest* current) -> Result<void> {
+    asked.push_back(t.text() + (current != nullptr ? "=" + current->text() : ""));
+    if (current != nullptr) return make_error(ErrorCode::denied, "immutable");
+    return {};
+  };
+  const auto plan = [&put](const Planning& p) { return plan_put_manifest(p, put); };
+  EXPECT_EQ(fixture.refusal(plan), ErrorCode::denied);
+  EXPECT_EQ(asked.front(), "a=" + digest("m1").text());
+  EXPECT_FALSE(fixture.now().tag(name("app"), tag("b")).value());  // nothing of it happened
+  put.may_put_tag = nullptr;
+  put.if_match = digest("m1");
+  EXPECT_EQ(fixture.refusal(plan), ErrorCode::precondition);  // b shows nothing
+  put.tags = {tag("a")};
+  fixture.must(plan);
+  put.if_match.reset();
+  put.if_none_match = true;
+  EXPECT_EQ(fixture.refusal(plan), ErrorCode::precondition);
+  put.tags = {tag("c")};
+  fixture.must(plan);
+}
+
+// Pushed again between the decision and its commit.
+TEST(Plans, ATagOfASubjectThatIsThereAgainStays) {
+  Fixture fixture;
+  fixture.link("app", "layer");
+  fixture.put("app", "signature", image({"layer"}), {"sig"});
+  const Revision mod = fixture.now().mod_of(keys::tag(name("app"), tag("sig"))).value();
+  const auto expiring = [mod](const Planning& p) {
+    return plan_expire(p, name("app"), {{tag("sig"), mod, digest("subject")}});
+  };
+  fixture.put("app", "subject", image({"layer"}));
+  fixture.must(expiring);
+  EXPECT_TRUE(fixture.now().tag(name("app"), tag("sig")).value());
+  fixture.must(fixture.deleting_manifest("app", "subject"));
+  fixture.must(expiring);
+  EXPECT_FALSE(fixture.now().tag(name("app"), tag("sig")).value());
+}
+
+TEST(Plans, TooManyTagsAreRefusedAndTheMostFit) {
+  Fixture fixture;
+  std::vector<std::string> tags;
+  for (int i = 0; i < 100; ++i) tags.push_back("t" + std::to_string(i));
+  fixture.put("app", "m", image({}), tags);
+  fixture.must(fixture.deleting_manifest("app", "m"));
+  tags.push_back("one-more");
+  EXPECT_EQ(fixture.refusal(fixture.putting("app", "m", image({}), tags)), ErrorCode::too_many);
+}
+
+TEST(Plans, WhatIsNeededCannotBeDeleted) {
+  Fixture fixture;
+  common(fixture);
+  fixture.put("app", "idx", index({"m2"}), {"multi"});
+  EXPECT_EQ(fixture.refusal(fixture.deleting_blob("app", "layer")), ErrorCode::referenced);
+  EXPECT_EQ(fixture.refusal(fixture.deleting_manifest("app", "m2")), ErrorCode::referenced);
+  EXPECT_EQ(fixture.refusal(fixture.deleting_blob("app", "nothing")), ErrorCode::not_found);
+  EXPECT_EQ(fixture.refusal(fixture.deleting_manifest("app", "nothing")), ErrorCode::not_found);
+  EXPECT_EQ(fixture.refusal(fixture.deleting_tag("app", "nothing")), ErrorCode::not_found);
+  fixture.must(fixture.deleting_manifest("app", "idx"));
+  fixture.must(fixture.deleting_manifest("app", "m2"));
+  fixture.must(fixture.deleting_blob("app", "other"));
+  EXPECT_EQ(fixture.refusal(fixture.deleting_blob("app", "other")), ErrorCode::not_found);
+}
+
+TEST(Plans, AMountNeedsItsSourceAndAManifestAloneIsOne) {
+  Fixture fixture;
+  common(fixture);
+  EXPECT_EQ(fixture.refusal(fixture.mounting("copy", "app", "nothing")), ErrorCode::not_found);
+  fixture.must(fixture.mounting("copy", "app", "layer"));
+  const auto copied = fixture.now().blob(name("copy"), digest("layer")).value();
+  ASSERT_TRUE(copied);
+  EXPECT_EQ(copied->size, 5u);
+  fixture.must(fixture.deleting_blob("app", "other"));
+  EXPECT_EQ(fixture.refusal(fixture.mounting("copy", "app", "other")), ErrorCode::not_found);
+}
+
+TEST(Plans, HeadRenewsOnlyWhatNothingHoldsAndOnlyAfterTwoTicks) {
+  Fixture fixture;
+  common(fixture);
+  const auto changed = [&fixture](const Planner& planner) { return fixture.submit(planner).value().changed; };
+  fixture.tick(1);
+  EXPECT_FALSE(changed(fixture.renewing_blob("app", "other")));
+  fixture.tick(1);
+  EXPECT_TRUE(changed(fixture.renewing_blob("app", "other")));
+  EXPECT_FALSE(changed(fixture.renewing_blob("app", "other")));
+  EXPECT_FALSE(changed(fixture.renewing_blob("app", "layer")));  // a manifest holds it
+  const auto renew = [](std::string id) -> Planner {
+    return [d = digest(id)](const Planning& p) { return plan_renew_manifest(p, name("app"), d); };
+  };
+  EXPECT_FALSE(changed(renew("m1")));  // tagged
+  EXPECT_TRUE(changed(renew("m2")));
+  EXPECT_EQ(fixture.refusal(renew("nothing")), ErrorCode::not_found);
+}
+
+TEST(Plans, ANewDiskVoidsWhatTheNodeHeld) {
+  Fixture fixture;
+  const auto put_holds = [](const Planning& p) -> Result<Plan> {
+    meta::Commit commit{p.operation, {}, {{keys::holds("n1"), "{}", 0}}, {}};
+    return Plan{commit, std::nullopt};
+  };
+  fixture.must(put_holds);
+  fixture.must(restart(fixture));
+  EXPECT_NE(fixture.now().mod_of(keys::holds("n1")).value(), 0u);
+  EXPECT_EQ(fixture.refusal(restart(fixture)), ErrorCode::conflict);  // alive
+  fixture.must([](const Planning& p) -> Result<Plan> {
+    return Plan{meta::Commit{p.operation, {}, {}, {keys::alive("n1")}}, std::nullopt};
+  });
+  NodeRecord fresh = fixture.node_record();
+  fresh.disk = "disk-2";
+  fixture.must([fresh](const Planning& p) { return plan_node_start(p, "n1", fresh); });
+  EXPECT_EQ(fixture.now().mod_of(keys::holds("n1")).value(), 0u);
+}
+
+// Ever fewer marks of what is long ago, and an age is late by a sixteenth at most.
+TEST(Plans, TheClockThinsItsMarksAndAgesFollowIt) {
+  Fixture fixture;
+  fixture.link("app", "x");
+  const Revision mod = fixture.now().mod_of(keys::link(name("app"), digest("x"))).value();
+  for (std::uint64_t ticks = 1; ticks <= 300; ++ticks) {
+    fixture.tick();
+    auto view = fixture.now();
+    const auto age = view.age(mod).value();
+    EXPECT_LE(age, ticks);
+    EXPECT_GE(age, ticks - ticks / recent_ticks);
+  }
+  const auto tick = fixture.now().tick().value();
+  EXPECT_EQ(tick->record.number, 301u);
+  EXPECT_EQ(fixture.catalog->newest_tick(), 301u);
+  EXPECT_GE(tick->record.past.size(), recent_ticks);
+  EXPECT_LE(tick->record.past.size(), recent_ticks * 6);
+}
+
+}  // namespace
+}  // namespace hansa::catalog

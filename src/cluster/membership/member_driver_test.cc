@@ -1,0 +1,114 @@
+// Members over one metadata store, in virtual time: joins, drains, signs of life.
+#include "cluster/membership/member_driver.h"
+
+#include "cluster/testing/members_fixture.h"
+
+namespace hansa::cluster {
+namespace {
+
+using catalog::testing::digest;
+using testing::Cluster;
+using testing::Member;
+
+TEST_F(Cluster, ANewMemberEntersTheLayoutAndIsFilled) {
+  push("old", {"n1"});
+  start("n2");
+  EXPECT_TRUE(until([this] { return layout_size() == 2 && holds("n2", "old") && holds("n1", "old"); }));
+  EXPECT_TRUE(shelves["n2"].here.contains(digest("old")));
+  EXPECT_EQ(fixture.now().layout().value()->record.write_copies, 2U);
+}
+
+TEST_F(Cluster, ASignOfLifeTellsBytesMovedOnceTheyAreWorthACommit) {
+  const auto told = [this] { return fixture.now().alive("n1").value()->record; };
+  ASSERT_TRUE(until([&told] { return told().uploads == 7; }));  // its first word says everything
+  loads["n1"].sent = 700 * KiB;
+  loads["n1"].received = 700 * KiB;
+  EXPECT_TRUE(until([&told] { return told().sent == 700 * KiB && told().received == 700 * KiB; }));
+  loads["n1"].sent += 1000;
+  EXPECT_FALSE(until([&told] { return told().sent != 700 * KiB; }));
+}
+
+TEST_F(Cluster, ASignOfLifeTellsWhatIsMissingAsSoonAsThatChanges) {
+  const auto told = [this] { return fixture.now().alive("n1").value()->record; };
+  ASSERT_TRUE(until([&told] { return told().uploads == 7; }));
+  loads["n1"].missing = 1;
+  EXPECT_TRUE(until([&told] { return told().missing == 1; }, std::chrono::seconds(5)));
+  loads["n1"].missing = 0;
+  EXPECT_TRUE(until([&told] { return told().missing == 0; }, std::chrono::seconds(5)));
+}
+
+TEST_F(Cluster, ADrainWaitsUntilTheOthersHoldEverything) {
+  start("n2");
+  ASSERT_TRUE(until([this] { return layout_size() == 2; }));
+  start("n3");
+  ASSERT_TRUE(until([this] { return layout_size() == 3 && fixture.now().holds("n3").value().has_value(); }));
+  network = false;
+  push("fresh", {"n2", "n3"});
+  drain("n3");
+  EXPECT_FALSE(until([this] { return state("n3") == "gone"; }));  // n1 lacks it
+  network = true;
+  EXPECT_TRUE(until([this] { return state("n3") == "gone"; }));
+  EXPECT_TRUE(shelves["n1"].here.contains(digest("fresh")));
+  EXPECT_EQ(layout_size(), 2U);
+}
+
+// The process ended between the loss and its mark.
+TEST_F(Cluster, AForgottenMemberThatStillRunsTakesNoPart) {
+  start("n2");
+  ASSERT_TRUE(until([this] { return layout_size() == 2; }));
+  Member& second = *members["n2"];
+  second.driver->end();  // its sign of life is lost
+  ASSERT_TRUE(until([this] { return fixture.now().mod_of(catalog::keys::alive("n2")).value() == 0; }));
+  fixture.must([](const catalog::Planning& p) { return plan_forget(p, "n2"); });
+  EXPECT_TRUE(until([&second] { return second.driver->displaced(); }));
+  EXPECT_EQ(state("n2"), "gone");
+}
+
+TEST_F(Cluster, AMemberThatTheStoreDoesNotKnowAnyMoreIsRegisteredAgain) {
+  start("n2");
+  ASSERT_TRUE(until([this] { return layout_size() == 2; }));
+  fixture.must([](const catalog::Planning& p) -> Result<catalog::Plan> {
+    return catalog::Plan{meta::Commit{p.operation, {}, {}, {catalog::keys::node("n2"), catalog::keys::alive("n2")}},
+                         {}};
+  });
+  EXPECT_TRUE(until([this] { return fixture.now().alive("n2").value().has_value() && state("n2") == "active"; }));
+  EXPECT_FALSE(members["n2"]->driver->displaced());
+}
+
+TEST_F(Cluster, ALostSignOfLifeIsTakenAgain) {
+  const std::string key = catalog::keys::alive("n1");
+  const auto is_given = [&] { return fixture.now().mod_of(key).value() != 0; };
+  members["n1"]->driver->end();
+  ASSERT_TRUE(until([&] { return !is_given(); }));
+  EXPECT_TRUE(until(is_given, std::chrono::seconds(5)));
+  // A restored store may know its lease and not the sign.
+  const meta::Commit remove{"restore", {}, {}, {key}};
+  fixture.must([&](const catalog::Planning&) -> Result<catalog::Plan> { return catalog::Plan{remove, {}}; });
+  EXPECT_TRUE(until(is_given, std::chrono::seconds(5)));
+  EXPECT_FALSE(members["n1"]->driver->displaced());
+}
+
+TEST_F(Cluster, AForgottenMemberLeavesTheLayoutAndOneCopyIsEnough) {
+  start("n2");
+  ASSERT_TRUE(until([this] { return layout_size() == 2; }));
+  kill("n2");
+  EXPECT_FALSE(until([this] { return layout_size() == 1; }, std::chrono::minutes(1)));
+  fixture.must([](const catalog::Planning& p) { return plan_forget(p, "n2"); });
+  EXPECT_TRUE(until([this] { return layout_size() == 1; }));
+  EXPECT_EQ(fixture.now().layout().value()->record.write_copies, 1U);
+}
+
+TEST_F(Cluster, MembersAreSeenWithTheirLivenessAndLoad) {
+  auto seen = Members::open(*fixture.store, *fixture.catalog, io::NodeId("n1")).value();
+  EXPECT_EQ(seen->members().size(), 1U);
+  start("n2");
+  ASSERT_TRUE(until([&] {
+    const auto all = seen->members();
+    return all.size() == 2 && all[1].in_layout && all[1].alive && all[1].load.uploads == 7;
+  }));
+  kill("n2");
+  EXPECT_TRUE(until([&] { return !seen->members()[1].alive; }));
+}
+
+}  // namespace
+}  // namespace hansa::cluster

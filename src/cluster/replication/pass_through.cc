@@ -1,0 +1,77 @@
+#include "cluster/replication/pass_through.h"
+
+#include <algorithm>
+#include <string>
+
+#include "cluster/replication/copies_parts.h"
+#include "io/wait.h"
+
+namespace hansa::cluster {
+
+Result<MemoryBudget::Held> MemoryBudget::take(std::uint64_t amount, std::uint64_t spare) {
+  const std::uint64_t before = taken_->fetch_add(amount);
+  Held held(taken_.get(), [taken = taken_, amount](const void*) { *taken -= amount; });
+  if (before + amount + spare <= most_) return held;
+  return make_error(ErrorCode::too_many, "too much at a time: " + std::string(what_) + "; try again later");
+}
+
+std::uint64_t PassThroughReader::safe() const {
+  if (whole_) return size_;
+  return std::min(start_ + buffer_.size(), size_ - std::min(size_, held_back));
+}
+
+io::Task<Result<std::size_t>> PassThroughReader::read(std::uint64_t offset, Bytes out) {
+  if (offset >= size_ || out.empty()) co_return std::size_t{0};
+  if (offset < start_) {
+    co_return make_error(ErrorCode::unavailable, Subject::blob,
+                         "the disk is full, so that the blob is not kept and cannot be read backwards");
+  }
+  while (safe() <= offset) {
+    HANSA_CO_CHECK(co_await read_on(offset));
+  }
+  const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), safe() - offset));
+  std::ranges::copy(ConstBytes(buffer_).subspan(static_cast<std::size_t>(offset - start_), count), out.begin());
+  co_return count;
+}
+
+// Forgets what lies before `offset`.
+io::Task<Result<void>> PassThroughReader::read_on(std::uint64_t offset) {
+  const auto passed = static_cast<std::size_t>(std::min<std::uint64_t>(offset - start_, buffer_.size()));
+  buffer_.erase(buffer_.begin(), buffer_.begin() + static_cast<std::ptrdiff_t>(passed));
+  start_ += passed;
+  const std::size_t had = buffer_.size();
+  buffer_.resize(had + transfer_buffer);
+  const auto got = co_await io::with_deadline(stall_, body_->read(Bytes(buffer_).subspan(had)));
+  buffer_.resize(had + (got ? *got : 0));
+  if (!got) co_return of_peer(got.error());
+  if (*got == 0) co_return make_error(ErrorCode::disconnected, Subject::blob, "the bytes of the blob broke off");
+  auto hash = [this, had] { hasher_.update(ConstBytes(buffer_).subspan(had)); };
+  co_await io::blocking(io::Pool::disk, std::move(hash));
+  const std::uint64_t have = start_ + buffer_.size();
+  if (have < size_) co_return Result<void>{};
+  if (have > size_ || hasher_.digest() != digest_) {
+    co_return make_error(ErrorCode::invalid, Subject::digest, "a member sent other bytes than the digest's");
+  }
+  whole_ = true;
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::size_t>> MemoryReader::read(std::uint64_t offset, Bytes out) {
+  if (offset >= bytes_.size()) co_return std::size_t{0};
+  const auto rest = ConstBytes(bytes_).subspan(static_cast<std::size_t>(offset));
+  const std::size_t count = std::min(out.size(), rest.size());
+  std::ranges::copy(rest.first(count), out.begin());
+  co_return count;
+}
+
+io::Task<Result<std::shared_ptr<blob::BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> passing,
+                                                               MemoryBudget::Held memory) {
+  std::vector<std::byte> bytes(static_cast<std::size_t>(passing->size()));
+  for (std::size_t at = 0; at < bytes.size();) {
+    HANSA_CO_TRY(const std::size_t got, co_await passing->read(at, Bytes(bytes).subspan(at)));
+    at += got;
+  }
+  co_return std::shared_ptr<blob::BlobReader>(std::make_shared<MemoryReader>(std::move(bytes), std::move(memory)));
+}
+
+}  // namespace hansa::cluster

@@ -1,0 +1,40 @@
+// Request heads: whatever bytes arrive, the head is found, accepted or refused; a declared body has one length only.
+#include <cstdint>
+
+#include "base/assert.h"
+#include "http/protocol/head.h"
+#include "http/protocol/message.h"
+
+namespace {
+
+// The length of the head when it arrives in pieces of `step` bytes; 0: none. With limits that short inputs reach.
+std::size_t scan(std::string_view text, std::size_t step) {
+  hansa::http::HeadScanner scanner({.bytes = 200, .fields = 4});
+  for (std::size_t arrived = 0; arrived < text.size(); arrived += step) {
+    const auto length = scanner.scan(text.substr(0, arrived + step));
+    if (!length || *length != 0) return length.value_or(0);
+  }
+  return 0;
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace hansa::http;
+  const std::string_view text(reinterpret_cast<const char*>(data), size);
+  HANSA_ASSERT(scan(text, 1) == scan(text, size), "where the pieces are cut does not matter");
+  HeadScanner scanner(HeadLimits{});
+  const auto length = scanner.scan(text);
+  if (!length || *length == 0) return 0;
+  HANSA_ASSERT(*length <= size, "a head ends within what arrived");
+  Request request;
+  if (!parse_head(text.substr(0, *length), request)) return 0;
+  HANSA_ASSERT(!(request.chunked && request.content_length), "a body is chunked or has a length, never both");
+  const auto declared = request.headers.get("Content-Length");
+  HANSA_ASSERT(declared.has_value() == request.content_length.has_value(), "a length that is declared counts");
+  HANSA_ASSERT(request.headers.get("Transfer-Encoding").has_value() == request.chunked, "and so does a coding");
+  for (const auto& segment : request.segments) {
+    HANSA_ASSERT(segment.size() <= max_target, "segments are within the target");
+  }
+  return 0;
+}

@@ -1,0 +1,144 @@
+#include "maintenance/stats/counters.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "io/wait.h"
+
+namespace hansa::maintenance {
+namespace {
+
+std::int64_t milliseconds(io::WallTime time) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
+}
+
+}  // namespace
+
+std::size_t Counters::Hash::operator()(const PulledRef& key) const noexcept {
+  const std::hash<std::string_view> text;
+  return std::hash<oci::Digest>{}(key.digest) ^ (text(key.repository) * 31) ^ (text(key.tag) * 17);
+}
+
+Counters::Counters(Ports ports) : ports_(std::move(ports)), leader_(ports_.store, ports_.catalog, "pulls") {}
+
+void Counters::count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) {
+  const PulledRef key{repository.text(), digest, tag != nullptr ? std::string_view(tag->text()) : std::string_view()};
+  const std::int64_t now = milliseconds(ports_.clock.wall());
+  Shard& shard = shards_[std::hash<oci::Digest>{}(digest) % shards_.size()];
+  const MutexLock guard(shard.mutex);
+  auto found = shard.counts.find(key);
+  if (found == shard.counts.end()) {
+    if (shard.counts.size() >= max_counted) {
+      ++not_counted_;
+      return;
+    }
+    found = shard.counts.emplace(Pulled{repository.text(), digest, std::string(key.tag)}, Counted{}).first;
+  }
+  ++found->second.count.pulls;
+  found->second.count.last_ms = now;
+}
+
+// Into pending_: what is due, or all. References become due together, when an hour of the wall clock ends, so that a
+// repository's record is written once for all of them and all nodes; if that clock is set back, an hour after the last
+// time. Forgets what was not pulled since, sooner where room is short: its next pull is a first one again.
+void Counters::gather(bool all) {
+  const io::MonotonicTime now = ports_.clock.monotonic();
+  const std::int64_t hour = ports_.clock.wall().time_since_epoch() / tell_again;
+  for (Shard& shard : shards_) {
+    const MutexLock guard(shard.mutex);
+    const bool full = shard.counts.size() >= max_counted;  // then all is told, and room is made at the next time
+    for (auto entry = shard.counts.begin(); entry != shard.counts.end();) {
+      Counted& one = entry->second;
+      const bool due = all || full || !one.told || one.told->hour != hour || now - one.told->at >= tell_again;
+      if (one.count.pulls == 0 && (due || shard.counts.size() > max_counted / 2)) {
+        entry = shard.counts.erase(entry);
+        continue;
+      }
+      if (due) {
+        catalog::add_pulls(pending_, entry->first.repository, entry->first.digest.text(), entry->first.tag, one.count);
+        one.count.pulls = 0;
+        one.told = Told{.hour = hour, .at = now};
+      }
+      ++entry;
+    }
+  }
+}
+
+// Ids ascend, so that the batch under way is folded last, and is among those that folded/<node> remembers.
+void Counters::next_batch() {
+  constexpr std::size_t digits = 10;
+  const std::string number = std::to_string(++last_batch_);
+  const std::string zeros(digits - std::min(digits, number.size()), '0');
+  under_way_ = Batch{.id = ports_.boot + "-" + zeros + number, .record = catalog::take_batch(pending_)};
+}
+
+io::Task<Result<void>> Counters::flush() {
+  if (!under_way_ && pending_.empty()) gather(false);
+  co_return co_await put_gathered(max_flush_batches);
+}
+
+io::Task<Result<void>> Counters::last_flush() {
+  gather(true);
+  co_return co_await put_gathered(std::numeric_limits<std::size_t>::max());
+}
+
+io::Task<Result<void>> Counters::put_gathered(std::size_t batches) {
+  for (std::size_t i = 0; i < batches; ++i) {
+    if (!under_way_ && pending_.empty()) break;
+    if (!under_way_) next_batch();
+    catalog::Planner plan = [node = ports_.node, batch = *under_way_](const catalog::Planning& planning) {
+      return plan_pulls(planning, node, batch.id, batch.record);
+    };
+    auto put = co_await ports_.catalog.submit(std::move(plan));
+    if (!put) co_return std::move(put).error();
+    under_way_.reset();
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<bool>> Counters::fold() {
+  {
+    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
+    HANSA_CO_TRY(const auto first, view.pull_batches(1));
+    if (first.empty()) co_return false;
+  }
+  for (int i = 0; i < max_folds; ++i) {
+    HANSA_CO_TRY(const auto task, co_await leader_.hold());
+    if (!task) co_return true;
+    catalog::Planner plan = [task](const catalog::Planning& planning) { return plan_fold(planning, *task); };
+    HANSA_CO_TRY(const auto folded, co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy));
+    if (!folded.changed) break;
+  }
+  co_return true;
+}
+
+void Counters::run(io::TaskScope& scope) {
+  scope.spawn("put pulls", flush_loop());
+  scope.spawn("fold pulls", fold_loop());
+}
+
+io::Task<void> Counters::flush_loop() {
+  while (true) {
+    auto slept = co_await io::sleep_for(flush_interval);
+    if (!slept) co_return;
+    auto put = co_await flush();
+    if (put) continue;
+    if (put.error().code == ErrorCode::cancelled) co_return;
+    ports_.log.debug("the counted pulls could not be put; they are kept", {{"error", put.error().message}});
+  }
+}
+
+io::Task<void> Counters::fold_loop() {
+  io::Duration wait = first_fold;
+  while (true) {
+    auto slept = co_await io::sleep_for(wait);
+    if (!slept) co_return;
+    auto folded = co_await fold();
+    wait = folded && *folded ? fold_interval : first_fold;
+    if (folded) continue;
+    if (folded.error().code == ErrorCode::cancelled) co_return;
+    ports_.log.debug("the counted pulls could not be folded", {{"error", folded.error().message}});
+  }
+}
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,80 @@
+// Uploads of more than a buffer on one node: their bytes are gathered and go past the page cache (ADR 12).
+#include "blob/disk/blob_paths.h"
+#include "node/testing/fixture.h"
+#include "registry/upload/upload_buffers.h"
+
+namespace hansa::node::testing {
+namespace {
+
+using registry::large_upload_buffer;
+
+// As a socket gives them: in pieces that fit nothing. It may break off after the last.
+class Dribble final : public io::ByteSource {
+ public:
+  Dribble(std::string_view text, bool breaks) : rest_(as_bytes(text)), breaks_(breaks) {}
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    HANSA_CO_TRY(const std::size_t got, co_await rest_.read(out.first(std::min<std::size_t>(out.size(), 14'481))));
+    if (got == 0 && breaks_) co_return make_error(ErrorCode::disconnected, "the client went away");
+    co_return got;
+  }
+
+ private:
+  io::MemorySource rest_;
+  bool breaks_;
+};
+
+class LargeUploads : public ::testing::Test {
+ protected:
+  Result<registry::UploadStatus> append(std::size_t first, std::size_t end, bool breaks = false) {
+    Dribble source(std::string_view(text).substr(first, end - first), breaks);
+    const registry::ChunkRange range{first, end - 1};
+    return fixture.run(fixture.registry().append_upload(fixture.alice(), repository, session, range, source));
+  }
+  Result<void> finish() {
+    Dribble nothing("", false);
+    return fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, nothing, digest(text)));
+  }
+
+  Fixture fixture;
+  const oci::RepositoryName repository = name("team/app");
+  const std::string text = sim::SimRandom(1).hex(3 * large_upload_buffer / 2 + 39);
+  const std::string session =
+      fixture.run(fixture.registry().begin_upload(fixture.alice(), repository, oci::Algorithm::sha256)).value().session;
+};
+
+TEST_F(LargeUploads, AreWrittenABufferAtATimeHoweverTheyCome) {
+  const auto before = fixture.disk.calls(sim::Call::write);
+  ASSERT_TRUE(append(0, text.size()));
+  EXPECT_EQ(fixture.disk.calls(sim::Call::write) - before, 4U);
+  ASSERT_TRUE(finish());
+  EXPECT_TRUE(fixture.pull_blob("team/app", digest(text)) == text);
+}
+
+TEST_F(LargeUploads, KeepWhatWasGatheredWhenTheBodyBreaksOff) {
+  const std::size_t cut = large_upload_buffer + 100'001;
+  EXPECT_TRUE(fails_with(append(0, cut, true), ErrorCode::disconnected));
+  EXPECT_EQ(fixture.run(fixture.registry().upload_status(fixture.alice(), repository, session))->received, cut);
+  ASSERT_TRUE(append(cut, text.size()));
+  ASSERT_TRUE(finish());
+  EXPECT_TRUE(fixture.pull_blob("team/app", digest(text)) == text);
+}
+
+// Also after a chunk that ends amidst a block.
+TEST_F(LargeUploads, AreCheckedByTheirFirstReaderSinceNobodyHasSeenWhatTheDiskKept) {
+  ASSERT_TRUE(append(0, 1001));
+  ASSERT_TRUE(append(1001, text.size()));
+  ASSERT_TRUE(finish());
+  fixture.disk.flip(blob::disk::Layout("/data").file(digest(text)), large_upload_buffer + 5);
+  EXPECT_EQ(fixture.pull_blob("team/app", digest(text)).substr(0, 20), "corrupt");
+}
+
+TEST_F(LargeUploads, GoOnAfterTheLastWholeBufferWhenAWriteFails) {
+  fixture.disk.fail({.call = sim::Call::write, .nth = 2, .code = ErrorCode::out_of_space});
+  EXPECT_TRUE(fails_with(append(0, text.size()), ErrorCode::out_of_space));
+  ASSERT_TRUE(append(large_upload_buffer, text.size()));
+  ASSERT_TRUE(finish());
+  EXPECT_TRUE(fixture.pull_blob("team/app", digest(text)) == text);
+}
+
+}  // namespace
+}  // namespace hansa::node::testing
