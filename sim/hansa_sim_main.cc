@@ -1,7 +1,10 @@
-// hansa_sim: runs clients that push and pull over many seeds, on one node, on a cluster (--cluster), on a cluster
-// beside a reference registry that must answer alike (--oracle), or on one that must not grow in memory (--memory). A
-// failing seed prints the command that repeats it, and the first one (with --minimise each) the smallest run found that
-// fails too. --list runs the seeds of a file (sim/regressions.txt) instead.
+// hansa_sim runs a simulated workload for a range of seeds: on one node (the default), on a cluster (--cluster), on a
+// cluster whose responses are compared with a reference registry (--oracle), or on a cluster that is checked for memory
+// growth (--memory). --list runs the seeds listed in a file such as sim/regressions.txt.
+//
+// For each failing seed it prints the violations and the command that reproduces them. It also minimises the first
+// failure, or every failure with --minimise. tools/seeds.py and tools/mutants.py parse the summary and the "seed N:"
+// lines.
 #include <algorithm>
 #include <charconv>
 #include <cstdio>
@@ -21,7 +24,7 @@ using hansa::sim::Outcome;
 using hansa::sim::SeedRun;
 using hansa::sim::Workload;
 
-constexpr std::uint64_t repeat_every = 10;  // every tenth seed runs twice, and must give the same trace
+constexpr std::uint64_t repeat_every = 10;  // Every tenth seed runs twice and must give the same trace.
 
 struct Options {
   std::uint64_t seeds = 100;
@@ -32,10 +35,10 @@ struct Options {
   const char* list = nullptr;
 };
 
-// A seed to run, and of a list what once failed there.
+// A seed to run. For a seed from a list, `description` records the bug that it once found.
 struct Job {
   SeedRun run;
-  std::string about;
+  std::string description;
 };
 
 bool report(const Job& job, const Outcome& outcome, bool minimise) {
@@ -43,11 +46,11 @@ bool report(const Job& job, const Outcome& outcome, bool minimise) {
     std::printf("seed %llu: %s\n", static_cast<unsigned long long>(job.run.seed), text.c_str());
   }
   if (outcome.violations.empty()) return true;
-  if (!job.about.empty()) std::printf("  what once failed there: %s\n", job.about.c_str());
+  if (!job.description.empty()) std::printf("  earlier failure at this seed: %s\n", job.description.c_str());
   std::printf("  repeat with: %s\n", command_of(job.run).c_str());
   if (minimise) {
     const auto smaller = hansa::sim::minimise(job.run, hansa::sim::fails);
-    std::printf("  fails smaller: %s\n", command_of(smaller).c_str());
+    std::printf("  minimised: %s\n", command_of(smaller).c_str());
   }
   return false;
 }
@@ -65,7 +68,8 @@ bool read_workload(std::string_view name, hansa::sim::Workload& out) {
   return false;
 }
 
-// "node|cluster|oracle|memory SEED WHAT WAS WRONG" a line; `#` begins a comment. False: a line is none of these.
+// Reads lines of the form "node|cluster|oracle|memory SEED DESCRIPTION". Lines that start with `#` are comments.
+// Returns false if a line is malformed or the file has no seeds.
 bool read_list(const char* path, std::vector<Job>& jobs) {
   std::ifstream file(path);
   std::string line;
@@ -75,14 +79,14 @@ bool read_list(const char* path, std::vector<Job>& jobs) {
     std::string kind;
     Job job;
     words >> kind >> job.run.seed >> std::ws;
-    std::getline(words, job.about);
-    if (!read_workload(kind, job.run.workload) || job.about.empty()) {
-      std::fprintf(stderr, "hansa_sim: %s has a line that names no seed: %s\n", path, line.c_str());
+    std::getline(words, job.description);
+    if (!read_workload(kind, job.run.workload) || job.description.empty()) {
+      std::fprintf(stderr, "hansa_sim: %s: expected WORKLOAD SEED DESCRIPTION, but got: %s\n", path, line.c_str());
       return false;
     }
     jobs.push_back(std::move(job));
   }
-  if (jobs.empty()) std::fprintf(stderr, "hansa_sim: %s names no seed, or cannot be read\n", path);
+  if (jobs.empty()) std::fprintf(stderr, "hansa_sim: %s contains no seeds or cannot be read\n", path);
   return !jobs.empty();
 }
 
@@ -112,7 +116,7 @@ bool read_options(int argc, char** argv, Options& options) {
     } else if (option == "--from") {
       good = read_number(value, options.from);
     } else if (option == "--members") {
-      good = read_size(value, options.run.members) && options.run.members <= hansa::sim::most_members;
+      good = read_size(value, options.run.members) && options.run.members <= hansa::sim::max_members;
     } else if (option == "--clients") {
       good = read_size(value, options.run.clients);
     } else if (option == "--operations") {
@@ -130,8 +134,8 @@ bool read_options(int argc, char** argv, Options& options) {
 
 constexpr const char* usage =
     "usage: hansa_sim [--cluster | --oracle | --memory] [--seeds N] [--from S] [--trace] [--minimise]\n"
-    "                 [--members N] [--clients N] [--operations N] [--without "
-    "crashes|disks|rot|churn|wires|etcd|versions|restores|clones]...\n"
+    "                 [--members N] [--clients N] [--operations N]\n"
+    "                 [--without crashes|disks|corruption|churn|network|etcd|versions|restores|clones]...\n"
     "       hansa_sim --list FILE [--trace] [--minimise]\n";
 
 }  // namespace
@@ -148,19 +152,19 @@ int main(int argc, char** argv) {
     options.from = jobs.front().run.seed;
     options.seeds = jobs.size();
   }
-  // A line per failing seed must be there even if a later one stops the process.
+  // Flush each line, so that earlier failures are reported even if a later seed aborts the process.
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   std::uint64_t failed = 0;
   Outcome total;
   for (std::uint64_t i = 0; i < options.seeds; ++i) {
-    Job job{.run = options.run, .about = {}};
+    Job job{.run = options.run, .description = {}};
     job.run.seed = options.from + i;
     if (!jobs.empty()) job = jobs[i];
     Outcome outcome = run_seed(job.run, options.trace);
     if (job.run.seed % repeat_every == 0 && run_seed(job.run, false).trace != outcome.trace) {
-      outcome.violations.emplace_back("the same seed gave another trace");
+      outcome.violations.emplace_back("the run is not deterministic: the same seed gave a different trace");
     }
-    // One of memory takes minutes.
+    // A memory run takes minutes, so it is minimised only on request.
     const bool first = failed == 0 && job.run.workload != Workload::memory;
     if (!report(job, outcome, options.minimise || first)) ++failed;
     if (options.trace)

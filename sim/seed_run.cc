@@ -11,36 +11,36 @@ namespace hansa::sim {
 namespace {
 
 constexpr int cycles_in_grace = 8;
-constexpr std::uint64_t most_events_of_memory = 1'000'000'000;
+constexpr std::uint64_t memory_run_max_events = 1'000'000'000;
 
 template <class Work>
-void note_workload(Outcome& outcome, const Work& workload) {
+void collect_workload_results(Outcome& outcome, const Work& workload) {
   outcome.acknowledged = workload.acknowledged();
   outcome.crashes = workload.crashes();
   outcome.violations = workload.violations();
 }
 
-// The whole of a run, its end included.
-void note_world(Outcome& outcome, const World& world) {
+// Called last, so that the totals include the shutdown.
+void collect_world_totals(Outcome& outcome, const World& world) {
   outcome.trace = world.trace();
   outcome.events = world.events();
   outcome.time = world.now();
 }
 
-// `work_on(cluster)` makes the workload.
-template <class WorkOn>
-Outcome run_with(World& world, const SimClusterOptions& options, WorkOn work_on) {
+// `make_workload(cluster)` constructs the workload.
+template <class MakeWorkload>
+Outcome run_with(World& world, const SimClusterOptions& options, MakeWorkload make_workload) {
   Outcome outcome;
   {
     SimCluster cluster(world, options);
-    auto workload = work_on(cluster);
+    auto workload = make_workload(cluster);
     workload.run_all();
-    note_workload(outcome, workload);
-    for (const auto& key : cluster.versions().forgotten()) {
-      outcome.violations.push_back("an older member dropped a newer one's field from " + key);
+    collect_workload_results(outcome, workload);
+    for (const auto& key : cluster.versions().dropped()) {
+      outcome.violations.push_back("P12 violated: an older member dropped a newer member's field from " + key);
     }
   }
-  note_world(outcome, world);
+  collect_world_totals(outcome, world);
   return outcome;
 }
 
@@ -49,44 +49,45 @@ void set_grace(node::Options& options, io::Duration grace) {
   options.gc_interval = grace / cycles_in_grace;
 }
 
-// Three members, at times one to seven, at times with an etcd of old, at times of two versions.
-template <class WorkOn>
-Outcome run_on_cluster(const SeedRun& run, World& world, SimRandom& draw, io::Duration grace, bool loud,
-                       WorkOn work_on) {
+// Uses three members in most runs and one to seven in the others. Some runs use an old etcd or mix two versions of
+// Hansa.
+template <class MakeWorkload>
+Outcome run_on_cluster(const SeedRun& run, World& world, SimRandom& draw, io::Duration grace, bool verbose,
+                       MakeWorkload make_workload) {
   const bool mixed = !run.without.contains("versions");
   SimClusterOptions options;
-  options.nodes = draw.one_in(3) ? draw.between(1, most_members) : 3;
+  options.nodes = draw.one_in(3) ? draw.between(1, max_members) : 3;
   if (run.members != 0) options.nodes = run.members;
-  options.loud = loud;
+  options.verbose = verbose;
   options.mixed_versions = mixed && world.random("versions of members").one_in(4);
   set_grace(options.node, grace);
   const bool old = draw.one_in(4);
   return run_with(world, options, [&](SimCluster& cluster) {
     if (old) cluster.etcd().version = "3.4.23";
-    return work_on(cluster);
+    return make_workload(cluster);
   });
 }
 
-Outcome run_cluster(const SeedRun& run, bool loud) {
+Outcome run_cluster(const SeedRun& run, bool verbose) {
   World world({.seed = run.seed, .order = Order::between_executors});
   auto draw = world.random("cluster");
-  // With the smallest grace time a tick is half a second, so that pauses and slow commits last for several.
+  // With the shorter grace period a tick lasts half a second, so pauses and slow commits span several ticks.
   const io::Duration grace = draw.one_in(2) ? std::chrono::seconds(4) : std::chrono::seconds(40);
   ClusterPushPullOptions work;
   if (run.clients != 0) work.clients = run.clients;
   if (run.operations != 0) work.operations = run.operations;
   work.crashes = !run.without.contains("crashes");
   work.disk_faults = !run.without.contains("disks");
-  work.rot = !run.without.contains("rot");
+  work.corruption = !run.without.contains("corruption");
   work.churn = !run.without.contains("churn");
-  work.cuts = !run.without.contains("wires");
-  work.warts = !run.without.contains("etcd");
-  return run_on_cluster(run, world, draw, grace, loud,
+  work.partitions = !run.without.contains("network");
+  work.etcd_faults = !run.without.contains("etcd");
+  return run_on_cluster(run, world, draw, grace, verbose,
                         [&](SimCluster& cluster) { return ClusterPushPull(world, cluster, grace, work); });
 }
 
-// Nothing is collected while it runs.
-Outcome run_oracle(const SeedRun& run, bool loud) {
+// The grace period is longer than the run, so nothing is garbage-collected.
+Outcome run_oracle(const SeedRun& run, bool verbose) {
   World world({.seed = run.seed, .order = Order::between_executors});
   auto draw = world.random("cluster");
   OracleOptions work;
@@ -94,29 +95,29 @@ Outcome run_oracle(const SeedRun& run, bool loud) {
   work.restores = !run.without.contains("restores");
   work.clones = !run.without.contains("clones");
   work.crashes = !run.without.contains("crashes");
-  work.cuts = !run.without.contains("wires");
-  work.warts = !run.without.contains("etcd");
-  return run_on_cluster(run, world, draw, std::chrono::hours(24), loud,
+  work.partitions = !run.without.contains("network");
+  work.etcd_faults = !run.without.contains("etcd");
+  return run_on_cluster(run, world, draw, std::chrono::hours(24), verbose,
                         [&](SimCluster& cluster) { return OracleRun(world, cluster, work); });
 }
 
-// Every cache is small, so that it is full long before the end.
-Outcome run_memory(const SeedRun& run, bool loud) {
+// The caches are small, so that they reach their limits long before the run ends.
+Outcome run_memory(const SeedRun& run, bool verbose) {
   constexpr std::size_t small = 64UL * 1024;
   constexpr io::Duration grace = std::chrono::seconds(4);
-  World world({.seed = run.seed, .order = Order::between_executors, .max_events = most_events_of_memory});
+  World world({.seed = run.seed, .order = Order::between_executors, .max_events = memory_run_max_events});
   SimClusterOptions options;
-  options.loud = loud;
+  options.verbose = verbose;
   set_grace(options.node, grace);
   options.node.manifest_cache = small;
   options.node.history_bytes = small;
   MemoryOptions work;
   if (run.operations != 0) work.rounds = run.operations;
-  work.cuts = !run.without.contains("wires");
+  work.partitions = !run.without.contains("network");
   return run_with(world, options, [&](SimCluster& cluster) { return MemoryRun(world, cluster, grace, work); });
 }
 
-Outcome run_node(const SeedRun& run, bool loud) {
+Outcome run_node(const SeedRun& run, bool verbose) {
   World world({.seed = run.seed, .order = Order::between_executors});
   auto draw = world.random("node");
   node::Options options;
@@ -129,8 +130,8 @@ Outcome run_node(const SeedRun& run, bool loud) {
   if (run.operations != 0) work.operations = run.operations;
   work.crashes = !run.without.contains("crashes");
   work.disk_faults = !run.without.contains("disks");
-  work.rot = !run.without.contains("rot");
-  SimNode node(world, "node-1", options, loud);
+  work.corruption = !run.without.contains("corruption");
+  SimNode node(world, "node-1", options, verbose);
   Outcome outcome;
   auto started = node.start();
   if (!started) {
@@ -140,15 +141,15 @@ Outcome run_node(const SeedRun& run, bool loud) {
   PushPull workload(world, node, work);
   workload.run_all();
   if (node.running()) node.stop();
-  note_workload(outcome, workload);
-  note_world(outcome, world);
+  collect_workload_results(outcome, workload);
+  collect_world_totals(outcome, world);
   return outcome;
 }
 
-// The smallest number from 1 on with which it still fails, if it is smaller than `most`.
-void shrink(SeedRun& run, const Fails& fails, std::size_t SeedRun::* number, std::size_t most) {
+// Sets the field to the smallest value in [1, limit) with which the run still fails, if there is one.
+void shrink(SeedRun& run, const Fails& fails, std::size_t SeedRun::* number, std::size_t limit) {
   SeedRun smaller = run;
-  for (std::size_t n = 1; n < most; ++n) {
+  for (std::size_t n = 1; n < limit; ++n) {
     smaller.*number = n;
     if (!fails(smaller)) continue;
     run = std::move(smaller);
@@ -168,12 +169,12 @@ std::string_view to_string(Workload workload) {
   return "";
 }
 
-Outcome run_seed(const SeedRun& run, bool loud) {
+Outcome run_seed(const SeedRun& run, bool verbose) {
   switch (run.workload) {
-    case Workload::node: return run_node(run, loud);
-    case Workload::cluster: return run_cluster(run, loud);
-    case Workload::oracle: return run_oracle(run, loud);
-    case Workload::memory: return run_memory(run, loud);
+    case Workload::node: return run_node(run, verbose);
+    case Workload::cluster: return run_cluster(run, verbose);
+    case Workload::oracle: return run_oracle(run, verbose);
+    case Workload::memory: return run_memory(run, verbose);
   }
   return {};
 }
@@ -213,7 +214,7 @@ SeedRun minimise(SeedRun run, const Fails& fails) {
     case Workload::memory: operations = MemoryOptions{}.rounds; break;
   }
   if (run.workload == Workload::cluster || run.workload == Workload::oracle) {
-    shrink(run, fails, &SeedRun::members, run.members != 0 ? run.members : most_members + 1);
+    shrink(run, fails, &SeedRun::members, run.members != 0 ? run.members : max_members + 1);
   }
   shrink(run, fails, &SeedRun::operations, run.operations != 0 ? run.operations : operations);
   shrink(run, fails, &SeedRun::clients, run.clients != 0 ? run.clients : clients);

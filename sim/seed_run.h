@@ -1,10 +1,10 @@
-// One seed of the simulator: which workload it is, how it is made smaller, and what came of it.
+// Runs one seed of a simulator workload and minimises failing runs.
 //
 //   SeedRun run{.workload = Workload::cluster, .seed = 42};
 //   Outcome outcome = run_seed(run, false);
 //   if (!outcome.violations.empty()) std::puts(command_of(minimise(run, fails)).c_str());
 //
-// The same run gives the same trace. Single-threaded.
+// Equal SeedRun values produce the same trace. All functions are single-threaded.
 #pragma once
 
 #include <cstdint>
@@ -18,51 +18,52 @@
 
 namespace hansa::sim {
 
-// Kinds of faults that a run can do without.
-inline constexpr std::string_view fault_kinds[] = {"crashes", "disks",    "rot",      "churn", "wires",
-                                                   "etcd",    "versions", "restores", "clones"};
+// The kinds of fault that SeedRun::without can disable.
+inline constexpr std::string_view fault_kinds[] = {"crashes", "disks",    "corruption", "churn", "network",
+                                                   "etcd",    "versions", "restores",   "clones"};
 
 enum class Workload : std::uint8_t {
-  node,     // clients on one node (push_pull.h)
-  cluster,  // clients on a cluster (cluster_push_pull.h)
-  oracle,   // one client, whose answers are those of a reference registry (oracle_run.h)
-  memory,   // one client of a cluster that leaves nothing behind, nor may its members (memory_run.h)
+  node,     // Clients on one node (push_pull.h).
+  cluster,  // Clients on a cluster (cluster_push_pull.h).
+  oracle,   // One client, whose responses are compared with a reference registry (oracle_run.h).
+  memory,   // One client that deletes all it creates; memory use must not grow (memory_run.h).
 };
-// Its name on a command line; of one node it may be left out.
+// Returns the workload's name on the command line, where "node" is the default.
 std::string_view to_string(Workload workload);
 
-inline constexpr std::size_t most_members = 7;
+inline constexpr std::size_t max_members = 7;
 
 struct SeedRun {
   Workload workload = Workload::node;
   std::uint64_t seed = 0;
-  std::size_t members = 0;        // of a cluster; 0: drawn
-  std::size_t clients = 0;        // 0: as many as the workload has
-  std::size_t operations = 0;     // of each client; 0: the same
-  std::set<std::string> without;  // of fault_kinds
+  std::size_t members = 0;        // Cluster size; 0 picks a random one.
+  std::size_t clients = 0;        // 0 uses the workload's default.
+  std::size_t operations = 0;     // Per client; 0 uses the workload's default.
+  std::set<std::string> without;  // Disabled entries of fault_kinds.
 };
 
 struct Outcome {
   std::uint64_t trace = 0;
   std::uint64_t events = 0;
-  std::uint64_t acknowledged = 0;  // pushes; of an oracle's run requests
+  std::uint64_t acknowledged = 0;  // Pushes, or requests in the oracle workload.
   std::uint64_t crashes = 0;
   io::Duration time{};
   std::vector<std::string> violations;
 };
 
-// `loud`: logs go to standard error.
-Outcome run_seed(const SeedRun& run, bool loud);
+// Runs the seed to completion. If `verbose` is set, the nodes log to standard error.
+Outcome run_seed(const SeedRun& run, bool verbose);
 
-// The command that repeats it.
+// Returns the command line that reproduces the run.
 std::string command_of(const SeedRun& run);
 
-// Whether a checker objects to it.
+// Runs the seed and returns true if a checker reports a violation.
 bool fails(const SeedRun& run);
 
-// A run with fewer faults, members, operations and clients that still fails; not always by the same thing.
-// REQUIRES: fails(run).
 using Fails = std::function<bool(const SeedRun&)>;
+
+// Returns a run with fewer faults, members, operations and clients that still fails, possibly for a different reason.
+// REQUIRES: fails(run).
 SeedRun minimise(SeedRun run, const Fails& fails);
 
 }  // namespace hansa::sim

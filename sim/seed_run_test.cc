@@ -1,4 +1,4 @@
-// How a failing run is made smaller.
+// Tests for the minimisation of failing runs.
 #include "sim/seed_run.h"
 
 #include <gtest/gtest.h>
@@ -6,10 +6,10 @@
 namespace hansa::sim {
 namespace {
 
-TEST(SeedRunTest, WhatAFailureDoesNotNeedIsLeftOut) {
+TEST(SeedRunTest, MinimiseRemovesWhatTheFailureDoesNotNeed) {
   const Fails fails = [](const SeedRun& run) {
     const bool enough = (run.members == 0 || run.members >= 2) && (run.operations == 0 || run.operations >= 5);
-    return enough && !run.without.contains("wires") && !run.without.contains("rot");
+    return enough && !run.without.contains("network") && !run.without.contains("corruption");
   };
   const SeedRun smaller = minimise({.workload = Workload::cluster, .seed = 42, .without = {}}, fails);
   EXPECT_EQ(command_of(smaller),
@@ -18,7 +18,7 @@ TEST(SeedRunTest, WhatAFailureDoesNotNeedIsLeftOut) {
             "--trace");
 }
 
-TEST(SeedRunTest, AFailureThatNeedsAllOfItStaysAsItIs) {
+TEST(SeedRunTest, MinimiseKeepsARunThatCannotBeReduced) {
   const SeedRun run{.workload = Workload::node, .seed = 7, .without = {}};
   const Fails fails = [&](const SeedRun& one) { return command_of(one) == command_of(run); };
   EXPECT_EQ(command_of(minimise(run, fails)), command_of(run));

@@ -10,27 +10,27 @@
 namespace hansa::sim {
 namespace {
 
-constexpr std::string_view root = "/data";
-constexpr io::Duration start_again = std::chrono::seconds(1);
+constexpr std::string_view data_root = "/data";
+constexpr io::Duration start_retry_delay = std::chrono::seconds(1);
 
 }  // namespace
 
-SimCluster::Machine::Machine(World& world, const std::string& machine, bool loud)
+SimCluster::Machine::Machine(World& world, const std::string& machine, bool verbose)
     : name(machine),
       executor(world, name),
       clock(world, name),
       disk(world, name),
       random(world.random(name + "/random")),
-      log(world, loud, name) {
+      log(world, verbose, name) {
   set_up();
 }
 
 void SimCluster::Machine::set_up() {
-  HANSA_ASSERT(disk.make_directories(std::string(root)), "a new disk takes a directory");
-  const auto identity = node::prepare_identity(disk, random, std::string(root));
-  HANSA_ASSERT(identity.has_value(), "a new disk takes an identity");
+  HANSA_ASSERT(disk.make_directories(std::string(data_root)), "failed to create the data directory on a new disk");
+  const auto identity = node::prepare_identity(disk, random, std::string(data_root));
+  HANSA_ASSERT(identity.has_value(), "failed to write the identity to a new disk");
   id = io::NodeId(identity->node);
-  first_disk = identity->disk;
+  initial_disk = identity->disk;
 }
 
 SimCluster::SimCluster(World& world, SimClusterOptions options)
@@ -42,7 +42,7 @@ SimCluster::SimCluster(World& world, SimClusterOptions options)
       network_(world) {
   HANSA_ASSERT(options_.nodes >= 1 && options_.nodes <= 7, "a simulated cluster has one to seven members");
   for (std::size_t i = 1; i <= options_.nodes; ++i) {
-    machines_.emplace_back(world, "node-" + std::to_string(i), options_.loud);
+    machines_.emplace_back(world, "node-" + std::to_string(i), options_.verbose);
   }
 }
 
@@ -56,7 +56,7 @@ SimCluster::~SimCluster() {
 
 node::Options SimCluster::options_of(const Machine& machine) const {
   node::Options options = options_.node;
-  options.root = root;
+  options.root = data_root;
   options.own_metadata_thread = false;
   node::ClusterOptions cluster;
   for (std::size_t n = 0; n < endpoints; ++n) {
@@ -69,28 +69,28 @@ node::Options SimCluster::options_of(const Machine& machine) const {
   return options;
 }
 
-// ---- lives ------------------------------------------------------------------------------------------------------
+// ---- starting and stopping --------------------------------------------------------------------------------------
 
-io::Task<void> SimCluster::begin(Machine* machine, std::shared_ptr<Life> life) {
+io::Task<void> SimCluster::start_node(Machine* machine, std::shared_ptr<Process> process) {
   while (true) {
     const node::Ports ports{.disk = machine->disk,
                             .clock = machine->clock,
                             .random = machine->random,
                             .executor = machine->executor,
                             .log = machine->log,
-                            .peers = &life->peer,
+                            .peers = &process->peer,
                             .peer_directory = nullptr,
                             .channels = versions_.channels(etcd_.channels(machine->client()), machine->newer)};
     auto started = co_await node::Node::start(ports, options_of(*machine));
     if (started) {
-      life->node = std::move(*started);
-      life->start_error.clear();
+      process->node = std::move(*started);
+      process->start_error.clear();
       machine->log.info("ready");
       co_return;
     }
-    life->start_error = describe(started.error());
-    machine->log.warn("the node does not start", {{"error", life->start_error}});
-    auto slept = co_await io::sleep_for(start_again);
+    process->start_error = describe(started.error());
+    machine->log.warn("failed to start the node; retrying", {{"error", process->start_error}});
+    auto slept = co_await io::sleep_for(start_retry_delay);
     if (!slept) co_return;
   }
 }
@@ -100,13 +100,13 @@ void SimCluster::start(std::size_t i) {
 }
 
 void SimCluster::start(Machine& machine) {
-  HANSA_ASSERT(machine.life == nullptr, "a member that runs is not started");
-  ++machine.lives;
+  HANSA_ASSERT(machine.process == nullptr, "the member is already running");
+  ++machine.incarnations;
   machine.newer = options_.mixed_versions && draw_version_.one_in(2);
-  machine.log.info("start", {{"life", machine.lives}, {"newer", machine.newer}});
+  machine.log.info("starting the node", {{"incarnation", machine.incarnations}, {"newer", machine.newer}});
   for (const auto& endpoint : machine.cut_from) etcd_.cut(machine.client(), endpoint);
-  machine.life = std::make_shared<Life>(network_, machine.id, machine.executor);
-  machine.life->starting.spawn("start", begin(&machine, machine.life));
+  machine.process = std::make_shared<Process>(network_, machine.id, machine.executor);
+  machine.process->starting.spawn("start", start_node(&machine, machine.process));
 }
 
 void SimCluster::start_all() {
@@ -115,22 +115,22 @@ void SimCluster::start_all() {
   }
 }
 
-// What others asked of it ends before the node does, which they use.
+// Client and peer requests use the node, so they must end before it stops.
 void SimCluster::end(Machine& machine) {
-  auto& life = *machine.life;
-  life.ended = true;
+  auto& process = *machine.process;
+  process.ended = true;
   network_.isolate(machine.id);
-  run(world_, machine.executor, life.requests.close());
-  run(world_, machine.executor, life.peer.close());
-  run(world_, machine.executor, life.starting.close());
-  if (life.node) run(world_, machine.executor, life.node->stop());
-  life.node.reset();
-  machine.life.reset();
+  run(world_, machine.executor, process.requests.close());
+  run(world_, machine.executor, process.peer.close());
+  run(world_, machine.executor, process.starting.close());
+  if (process.node) run(world_, machine.executor, process.node->stop());
+  process.node.reset();
+  machine.process.reset();
   network_.readmit(machine.id);
 }
 
 void SimCluster::stop(std::size_t i) {
-  machines_[i].log.info("stop");
+  machines_[i].log.info("stopping the node");
   end(machines_[i]);
 }
 
@@ -140,7 +140,7 @@ void SimCluster::kill(std::size_t i, Loss loss) {
 
 void SimCluster::kill(Machine& machine, Loss loss) {
   machine.log.info(loss == Loss::unsynced ? "power cut" : "kill -9");
-  // From here its calls reach nobody and its disk fails, so that what still runs can change nothing.
+  // From here on the process can reach neither etcd nor its disk, so its remaining tasks have no effect.
   machine.disk.stop(loss);
   etcd_.cut(machine.client());
   end(machine);
@@ -148,28 +148,28 @@ void SimCluster::kill(Machine& machine, Loss loss) {
 }
 
 void SimCluster::replace(std::size_t i) {
-  set_back(i, nullptr);
+  roll_back_disk(i, nullptr);
   machines_[i].disk.clear_faults();
-  machines_[i].log.info("a new machine");
+  machines_[i].log.info("replaced the machine");
   machines_[i].set_up();
 }
 
-void SimCluster::set_back(std::size_t i, std::unique_ptr<SimTree> image) {
-  set_back(machines_[i], std::move(image));
+void SimCluster::roll_back_disk(std::size_t i, std::unique_ptr<SimTree> image) {
+  roll_back_disk(machines_[i], std::move(image));
 }
 
-void SimCluster::set_back(Machine& machine, std::unique_ptr<SimTree> image) {
-  HANSA_ASSERT(machine.life == nullptr, "the disk of a member that runs is not changed");
+void SimCluster::roll_back_disk(Machine& machine, std::unique_ptr<SimTree> image) {
+  HANSA_ASSERT(machine.process == nullptr, "the member must be stopped before its disk is replaced");
   machine.disk.stop(Loss::nothing);
-  machine.disk.set_back(std::move(image));
+  machine.disk.roll_back(std::move(image));
   machine.disk.start();
 }
 
 void SimCluster::start_clone(std::size_t i) {
   HANSA_ASSERT(clone_ == nullptr, "one clone at a time");
   const std::string name = machines_[i].name + "-clone-" + std::to_string(++clones_);
-  clone_ = std::make_unique<Machine>(world_, name, options_.loud);
-  set_back(*clone_, machines_[i].disk.image());
+  clone_ = std::make_unique<Machine>(world_, name, options_.verbose);
+  roll_back_disk(*clone_, machines_[i].disk.image());
   start(*clone_);
 }
 
@@ -179,16 +179,16 @@ void SimCluster::end_clone() {
 }
 
 node::Node* SimCluster::node(std::size_t i) const {
-  const auto& life = machines_[i].life;
-  return life ? life->node.get() : nullptr;
+  const auto& process = machines_[i].process;
+  return process ? process->node.get() : nullptr;
 }
 
 std::string SimCluster::start_error(std::size_t i) const {
-  const auto& life = machines_[i].life;
-  return life ? life->start_error : std::string();
+  const auto& process = machines_[i].process;
+  return process ? process->start_error : std::string();
 }
 
-std::string SimCluster::disk_shown(std::size_t i) const {
+std::string SimCluster::registered_disk(std::size_t i) const {
   if (!ready(i)) return {};
   auto view = node(i)->catalog().snapshot();
   if (!view) return {};
@@ -196,21 +196,21 @@ std::string SimCluster::disk_shown(std::size_t i) const {
   return record && *record ? (*record)->record.disk : std::string();
 }
 
-std::optional<std::size_t> SimCluster::place_of(std::string_view id) const {
+std::optional<std::size_t> SimCluster::index_of(std::string_view id) const {
   const auto machine = std::ranges::find(machines_, id, [](const Machine& one) { return one.id.value(); });
   if (machine == machines_.end()) return std::nullopt;
   return static_cast<std::size_t>(machine - machines_.begin());
 }
 
 std::string SimCluster::file_of(const oci::Digest& digest) {
-  return blob::disk::Layout(std::string(root)).file(digest);
+  return blob::disk::BlobPaths(std::string(data_root)).file(digest);
 }
 
 bool SimCluster::has_file(std::size_t i, const oci::Digest& digest) {
   return disk(i).has(file_of(digest));
 }
 
-std::size_t SimCluster::copies_of(const oci::Digest& digest) {
+std::size_t SimCluster::replica_count(const oci::Digest& digest) {
   std::size_t copies = 0;
   for (std::size_t i = 0; i < size(); ++i) copies += has_file(i, digest) ? 1 : 0;
   return copies;
@@ -218,15 +218,16 @@ std::size_t SimCluster::copies_of(const oci::Digest& digest) {
 
 std::size_t SimCluster::started() const {
   return static_cast<std::size_t>(
-      std::ranges::count_if(machines_, [](const Machine& machine) { return machine.life != nullptr; }));
+      std::ranges::count_if(machines_, [](const Machine& machine) { return machine.process != nullptr; }));
 }
 
 bool SimCluster::all_ready() const {
-  return std::ranges::all_of(machines_, [](const Machine& machine) { return !machine.life || machine.life->node; });
+  return std::ranges::all_of(machines_,
+                             [](const Machine& machine) { return !machine.process || machine.process->node; });
 }
 
 bool SimCluster::sees_all(const Machine& machine) const {
-  auto& node = *machine.life->node;
+  auto& node = *machine.process->node;
   if (node.status().members_alive != started()) return false;
   auto view = node.catalog().snapshot();
   if (!view) return false;
@@ -239,19 +240,19 @@ bool SimCluster::wait_until_ready(io::Duration limit) {
 }
 
 bool SimCluster::wait_until_joined(io::Duration limit) {
-  // Looking costs more than an event.
-  constexpr io::Duration look_again = std::chrono::milliseconds(50);
+  // The check costs more than an event, so poll instead of using run_until().
+  constexpr io::Duration poll_interval = std::chrono::milliseconds(50);
   const io::Duration end = world_.now() + limit;
   while (world_.now() < end) {
     if (all_ready() &&
-        std::ranges::all_of(machines_, [this](const Machine& one) { return !one.life || sees_all(one); }))
+        std::ranges::all_of(machines_, [this](const Machine& one) { return !one.process || sees_all(one); }))
       return true;
-    world_.run_for(look_again);
+    world_.run_for(poll_interval);
   }
   return false;
 }
 
-// ---- the wires --------------------------------------------------------------------------------------------------
+// ---- network faults ---------------------------------------------------------------------------------------------
 
 void SimCluster::cut_from_etcd(std::size_t i, std::optional<std::size_t> which) {
   Machine& machine = machines_[i];
@@ -267,7 +268,7 @@ void SimCluster::heal() {
 
 // ---- views ------------------------------------------------------------------------------------------------------
 
-void SimCluster::tell_status() {
+void SimCluster::log_status() {
   for (std::size_t i = 0; i < size(); ++i) {
     if (!ready(i)) continue;
     const auto status = run(world_, executor(i), node(i)->cluster_status());
@@ -275,20 +276,20 @@ void SimCluster::tell_status() {
   }
 }
 
-// A view stands still for a moment between two commits; that is when the two are compared.
+// A view can be compared only between two commits, when it has caught up with etcd.
 std::vector<std::string> SimCluster::compare_views() {
-  constexpr io::Duration look_again = std::chrono::milliseconds(7);
-  constexpr int looks = 2000;
+  constexpr io::Duration poll_interval = std::chrono::milliseconds(7);
+  constexpr int max_attempts = 2000;
   std::vector<std::string> differences;
   for (std::size_t i = 0; i < size(); ++i) {
-    int left = looks;
-    while (!compare_view(i, differences) && --left > 0) world_.run_for(look_again);
+    int left = max_attempts;
+    while (!compare_view(i, differences) && --left > 0) world_.run_for(poll_interval);
     if (left == 0) differences.push_back("the view of " + machines_[i].name + " does not catch up");
   }
   return differences;
 }
 
-// Whether it was compared.
+// Returns false if the view is not at etcd's revision and was not compared.
 bool SimCluster::compare_view(std::size_t i, std::vector<std::string>& differences) {
   const std::string name = "the view of " + machines_[i].name;
   const auto& truth = etcd_.state();
@@ -306,13 +307,13 @@ bool SimCluster::compare_view(std::size_t i, std::vector<std::string>& differenc
   for (const auto& row : *rows) {
     const auto known = left.find(row.key);
     if (known == left.end()) {
-      differences.push_back(name + " has a row that etcd has not: " + row.key);
+      differences.push_back(name + " has a row that is not in etcd: " + row.key);
       continue;
     }
     const auto& record = known->second;
     if (record.value != row.value || record.mod != row.mod || record.create != row.create ||
         record.version != row.version) {
-      differences.push_back(name + " shows another " + row.key + " than etcd");
+      differences.push_back(name + " differs from etcd in " + row.key);
     }
     left.erase(known);
   }

@@ -1,4 +1,4 @@
-// A log with virtual time, for reading one seed's history (hansa_sim --trace). Silent otherwise.
+// SimLog writes log lines with virtual timestamps to standard error if `verbose` is set (hansa_sim --trace).
 #pragma once
 
 #include <cstdio>
@@ -11,12 +11,13 @@ namespace hansa::sim {
 
 class SimLog final : public Logger {
  public:
-  // `who` stands before every line; empty: there is only one.
-  SimLog(const World& world, bool loud, std::string who = "") : world_(world), loud_(loud), who_(std::move(who)) {}
-  bool enabled(LogLevel) const override { return loud_; }
+  // `prefix` identifies the node in each line and may be empty.
+  SimLog(const World& world, bool verbose, std::string prefix = "")
+      : world_(world), verbose_(verbose), prefix_(std::move(prefix)) {}
+  bool enabled(LogLevel) const override { return verbose_; }
   void write(LogLevel, std::string_view message, LogFields fields, const std::source_location&) override {
     std::string line = std::to_string(std::chrono::duration<double>(world_.now()).count()) + " ";
-    if (!who_.empty()) line += who_ + " ";
+    if (!prefix_.empty()) line += prefix_ + " ";
     line += message;
     for (const auto& field : fields) {
       line += " " + std::string(field.key) + "=";
@@ -30,8 +31,8 @@ class SimLog final : public Logger {
 
  private:
   const World& world_;
-  bool loud_;
-  std::string who_;
+  bool verbose_;
+  std::string prefix_;
 };
 
 }  // namespace hansa::sim

@@ -1,7 +1,7 @@
-// SimNode: one node's machine in a world: its executor, clock and disk, and the lives of the Node on them. The Node is
-// the one that the server runs.
+// SimNode runs a single node::Node, the same class that the server runs, on a simulated machine (executor, clock and
+// disk). The node can be stopped, killed and restarted on the same disk.
 //
-// Single-threaded, like its world.
+// Thread safety: use it only from the world's thread.
 #pragma once
 
 #include <memory>
@@ -17,18 +17,18 @@ namespace hansa::sim {
 
 class SimNode {
  public:
-  // `loud`: the node's log goes to standard error.
-  SimNode(World& world, std::string name, node::Options options, bool loud = false);
+  // If `verbose` is set, the node logs to standard error.
+  SimNode(World& world, std::string name, node::Options options, bool verbose = false);
   ~SimNode();
 
-  // Starts a life; the error of Node::start.
+  // Starts the node. Returns the error of Node::start() if it fails.
   Result<void> start();
-  // A clean stop.
+  // Stops the node cleanly.
   void stop();
-  // The life ends at once: a power cut loses or tears unsynced data (Loss::unsynced), kill -9 leaves to the kernel what
-  // was written (Loss::nothing). What still runs, `clients` included, ends without an effect on the disk, and its
-  // answers reach nobody: see life().
-  void end(Loss loss, io::TaskScope& clients);
+  // Stops the node abruptly. Loss::unsynced is a power failure, which loses or tears unsynced data. Loss::nothing is
+  // kill -9, which keeps all written data. Running tasks, including `clients`, end without any effect on the disk.
+  // Callers must ignore the results of those tasks; see incarnation().
+  void kill(Loss loss, io::TaskScope& clients);
 
   bool running() const { return node_ != nullptr; }
   registry::Registry& registry() { return node_->registry(); }
@@ -37,8 +37,8 @@ class SimNode {
   SimDisk& disk() { return disk_; }
   SimClock& clock() { return clock_; }
   Logger& log() { return log_; }
-  // Counts lives: what a client saw in an earlier life was cut off.
-  std::uint64_t life() const { return life_; }
+  // Increases whenever the node stops. If it changed during a request, a real client would not have seen the response.
+  std::uint64_t incarnation() const { return incarnation_; }
 
  private:
   World& world_;
@@ -49,7 +49,7 @@ class SimNode {
   SimLog log_;
   node::Options options_;
   std::unique_ptr<node::Node> node_;
-  std::uint64_t life_ = 0;
+  std::uint64_t incarnation_ = 0;
 };
 
 }  // namespace hansa::sim

@@ -1,4 +1,4 @@
-// Runs a fuzz target over the files of a folder: the corpus as an ordinary test, in every kind of build.
+// Runs a fuzz target on every file of a directory, so that a corpus is an ordinary test in every build.
 #include <cstdint>
 #include <cstdio>
 #include <filesystem>
@@ -10,7 +10,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
 int main(int argc, char** argv) {
   if (argc != 2) {
-    std::fprintf(stderr, "usage: %s FOLDER\n", argv[0]);
+    std::fprintf(stderr, "usage: %s DIRECTORY\n", argv[0]);
     return 2;
   }
   std::size_t count = 0;

@@ -10,9 +10,10 @@ namespace {
 using Kind = Operation::Kind;
 
 constexpr std::size_t max_states = 2'000'000;
-constexpr int most_unknown = 3;  // in a row that one answer needs: a write, a swap of it, a removal of that
+// The longest chain of unknown operations that one response can require: a write, a swap and a removal.
+constexpr int max_unknown = 3;
 
-// The register after the operation; empty optional: it cannot be told this there.
+// Returns the register's value after the operation, or nullopt if the operation's result is impossible in `state`.
 std::optional<std::string> apply(const Operation& operation, const std::string& state, bool vanishes) {
   switch (operation.kind) {
     case Kind::write: return operation.value;
@@ -44,7 +45,7 @@ class Search {
     const auto first = done_.find('0');
     if (first == std::string::npos) return true;
     if (gave_up() || !seen_.insert(done_.substr(first) + std::to_string(first) + used_ + state).second) return false;
-    // What is next began before everything that is left has ended.
+    // The next operation must have begun before any remaining operation ended.
     io::Duration end = io::Duration::max();
     for (std::size_t i = first; i < known_.size(); ++i) {
       if (done_[i] == '0') end = std::min(end, known_[i]->ended);
@@ -52,14 +53,14 @@ class Search {
     for (std::size_t i = first; i < known_.size() && known_[i]->began <= end; ++i) {
       if (done_[i] != '0') continue;
       done_[i] = '1';
-      if (take(*known_[i], state, end, most_unknown)) return true;
+      if (try_linearize(*known_[i], state, end, max_unknown)) return true;
       done_[i] = '0';
     }
     return false;
   }
 
-  // `next` now, or after unknown ones that make a difference to it.
-  bool take(const Operation& next, const std::string& state, io::Duration end, int more) {
+  // Tries to linearize `next`, either directly or after up to `more` unknown operations that affect its result.
+  bool try_linearize(const Operation& next, const std::string& state, io::Duration end, int more) {
     const auto after = apply(next, state, vanishes_);
     if (after && step(*after)) return true;
     if (more == 0 || next.kind == Kind::write || (after && next.kind != Kind::erase)) return false;
@@ -69,31 +70,32 @@ class Search {
       if (!changed || *changed == state) continue;
       if (next.kind == Kind::erase && more == 1 && *changed != next.value) continue;
       used_[i] = '1';
-      if (take(next, *changed, end, more - 1)) return true;
+      if (try_linearize(next, *changed, end, more - 1)) return true;
       used_[i] = '0';
     }
     return false;
   }
 
   const bool vanishes_;
-  std::vector<const Operation*> known_;  // in the order of their calls
+  std::vector<const Operation*> known_;  // Sorted by call time.
   std::vector<const Operation*> unknown_;
-  std::string done_;                      // of known_: '1' where it is in the order already
-  std::string used_;                      // of unknown_
-  std::unordered_set<std::string> seen_;  // asked only for membership
+  std::string done_;                      // '1' for each entry of known_ that is linearized.
+  std::string used_;                      // The same for unknown_.
+  std::unordered_set<std::string> seen_;  // Never iterated, so its order cannot affect the run.
 };
 
-std::string in_words(const Operation& one) {
-  const auto shown = [](const std::string& value) { return value.empty() ? std::string("nothing") : value; };
+std::string format_operation(const Operation& one) {
+  const auto printable = [](const std::string& value) { return value.empty() ? std::string("nothing") : value; };
   const auto seconds = [](io::Duration time) { return std::to_string(std::chrono::duration<double>(time).count()); };
-  std::string out = "  " + seconds(one.began) + " to " + (one.known ? seconds(one.ended) : "?") + " " + one.who + ": ";
+  std::string out =
+      "  " + seconds(one.began) + " to " + (one.known ? seconds(one.ended) : "?") + " " + one.actor + ": ";
   switch (one.kind) {
     case Kind::write: out += "write " + one.value; break;
     case Kind::remove: out += "remove"; break;
     case Kind::erase: out += "erase " + one.value; break;
-    case Kind::read: out += "read " + shown(one.value); break;
-    case Kind::swap: out += "write " + one.value + " over " + shown(one.expected); break;
-    case Kind::differs: out += "told that it is not " + shown(one.expected); break;
+    case Kind::read: out += "read " + printable(one.value); break;
+    case Kind::swap: out += "write " + one.value + " over " + printable(one.expected); break;
+    case Kind::differs: out += "observed a value other than " + printable(one.expected); break;
   }
   return out + "\n";
 }
@@ -103,10 +105,10 @@ std::string in_words(const Operation& one) {
 std::string History::check() const {
   Search search(operations_, vanishes_);
   if (search.run()) return {};
-  std::string out = search.gave_up() ? "the search for an order was given up\n" : "no order explains\n";
+  std::string out = search.gave_up() ? "the search exceeded its state limit\n" : "no order explains these operations\n";
   auto sorted = operations_;
   std::ranges::sort(sorted, {}, &Operation::began);
-  for (const auto& one : sorted) out += in_words(one);
+  for (const auto& one : sorted) out += format_operation(one);
   return out;
 }
 

@@ -1,8 +1,8 @@
-// History: what clients asked of one register (a tag, a manifest) and were told, and whether that is linearizable: each
-// operation took effect at one moment between its call and its answer, all in one order. An operation whose outcome its
-// client never learned took effect at any moment after its call, or never.
+// History records the operations on one register (a tag, a manifest or a blob) and checks that they are linearizable:
+// there must be a single order in which each operation takes effect between its call and its response. An operation
+// with an unknown outcome may take effect at any time after its call, or never.
 //
-// The search is Wing and Gong's, with a memory of the states it has seen.
+// The check is Wing and Gong's search with memoisation of visited states.
 #pragma once
 
 #include <cstdint>
@@ -13,33 +13,35 @@
 
 namespace hansa::sim {
 
+// One operation on a register. An empty string stands for an absent value.
 struct Operation {
   enum class Kind : std::uint8_t {
-    write,    // the register shows `value` after it
-    remove,   // shows nothing after it, and showed something before
-    erase,    // shows nothing after it if it showed `value`, else what it showed
-    read,     // shows `value`; empty: nothing
-    swap,     // as write, and it showed `expected` before; empty: nothing
-    differs,  // a swap that was refused: it showed something other than `expected`
+    write,    // Sets the register to `value`.
+    remove,   // Clears the register, which was not empty.
+    erase,    // Clears the register if it contains `value`.
+    read,     // Observes `value`.
+    swap,     // Sets the register to `value`; it contained `expected`.
+    differs,  // Observes a value other than `expected`, as a rejected swap does.
   };
   Kind kind = Kind::read;
   std::string value;
   io::Duration began{};
-  io::Duration ended{};  // of a known one
-  bool known = true;     // false: its client was not told; never of a read
-  std::string who;       // for the reader of a violation
+  io::Duration ended{};  // Valid only if `known` is set.
+  bool known = true;     // False if the client did not learn the outcome. Always true for reads.
+  std::string actor;     // Identifies the client in violation reports.
   std::string expected = {};
 };
 
 class History {
  public:
-  // `vanishes`: what it shows may be taken away by others at any time (an untagged manifest, by collection).
+  // If `vanishes` is set, the value may disappear at any time, as when an untagged manifest is garbage-collected.
   explicit History(bool vanishes = false) : vanishes_(vanishes) {}
 
   void add(Operation operation) { operations_.push_back(std::move(operation)); }
   const std::vector<Operation>& operations() const { return operations_; }
 
-  // Empty: linearizable, from a register that shows nothing. Else why not, and the history.
+  // Returns an empty string if the history is linearizable, starting from an empty register. Otherwise returns the
+  // reason and the history.
   std::string check() const;
 
  private:

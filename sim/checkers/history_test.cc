@@ -9,10 +9,10 @@ using namespace std::chrono_literals;
 using Kind = Operation::Kind;
 
 Operation op(Kind kind, std::string value, io::Duration began, io::Duration ended) {
-  return {.kind = kind, .value = std::move(value), .began = began, .ended = ended, .known = true, .who = "test"};
+  return {.kind = kind, .value = std::move(value), .began = began, .ended = ended, .known = true, .actor = "test"};
 }
 Operation maybe(Kind kind, std::string value, io::Duration began) {
-  return {.kind = kind, .value = std::move(value), .began = began, .ended = {}, .known = false, .who = "test"};
+  return {.kind = kind, .value = std::move(value), .began = began, .ended = {}, .known = false, .actor = "test"};
 }
 Operation swap(std::string expected, std::string value, io::Duration began, io::Duration ended) {
   Operation one = op(Kind::swap, std::move(value), began, ended);
@@ -35,15 +35,15 @@ bool linearizable(std::vector<Operation> operations, bool vanishes = false) {
   return history.check().empty();
 }
 
-TEST(History, OfOneClientShowsWhatWasWrittenLast) {
+TEST(History, SequentialReadReturnsTheLastWrite) {
   EXPECT_TRUE(linearizable({}));
   EXPECT_TRUE(linearizable({op(Kind::read, "", 0s, 1s), op(Kind::write, "a", 2s, 3s), op(Kind::read, "a", 4s, 5s)}));
   EXPECT_FALSE(linearizable({op(Kind::write, "a", 0s, 1s), op(Kind::read, "", 2s, 3s)}));
   EXPECT_FALSE(linearizable({op(Kind::write, "a", 0s, 1s), op(Kind::write, "b", 2s, 3s), op(Kind::read, "a", 4s, 5s)}));
-  EXPECT_FALSE(linearizable({op(Kind::read, "a", 0s, 1s)})) << "nobody wrote it";
+  EXPECT_FALSE(linearizable({op(Kind::read, "a", 0s, 1s)})) << "the value was never written";
 }
 
-TEST(History, ConcurrentOperationsMayTakeEffectInAnyOrderButInOne) {
+TEST(History, ConcurrentOperationsTakeEffectInASingleOrder) {
   EXPECT_TRUE(linearizable({op(Kind::write, "a", 0s, 9s), op(Kind::write, "b", 0s, 9s), op(Kind::read, "b", 1s, 2s),
                             op(Kind::read, "a", 3s, 4s)}));
   EXPECT_FALSE(linearizable({op(Kind::write, "a", 0s, 9s), op(Kind::write, "b", 0s, 9s), op(Kind::read, "b", 1s, 2s),
@@ -60,7 +60,7 @@ TEST(History, AnUnknownWriteHappensLateOrNeverButNotTwice) {
 }
 
 TEST(History, RemovalsAndErasures) {
-  EXPECT_FALSE(linearizable({op(Kind::remove, "", 0s, 1s)})) << "there was nothing";
+  EXPECT_FALSE(linearizable({op(Kind::remove, "", 0s, 1s)})) << "the register was empty";
   EXPECT_TRUE(linearizable({op(Kind::write, "a", 0s, 1s), op(Kind::remove, "", 2s, 3s), op(Kind::read, "", 4s, 5s)}));
   EXPECT_TRUE(linearizable({op(Kind::write, "a", 0s, 1s), op(Kind::erase, "b", 2s, 3s), op(Kind::read, "a", 4s, 5s)}));
   EXPECT_FALSE(linearizable({op(Kind::write, "a", 0s, 1s), op(Kind::erase, "a", 2s, 3s), op(Kind::read, "a", 4s, 5s)}));
@@ -74,12 +74,12 @@ TEST(History, RemovalsAndErasures) {
       << "an unknown write just before an erasure";
 }
 
-TEST(History, AWriteWithAPreconditionHappensWhereItHoldsAndIsRefusedWhereItDoesNot) {
+TEST(History, ConditionalWriteSucceedsExactlyIfItsPreconditionHolds) {
   EXPECT_TRUE(linearizable({swap("", "a", 0s, 1s), swap("a", "b", 2s, 3s), op(Kind::read, "b", 4s, 5s)}));
   EXPECT_FALSE(linearizable({op(Kind::write, "a", 0s, 1s), swap("", "b", 2s, 3s)})) << "a lost update";
   EXPECT_FALSE(linearizable({op(Kind::write, "a", 0s, 1s), swap("a", "b", 2s, 3s), swap("a", "c", 4s, 5s)}));
   EXPECT_FALSE(linearizable({op(Kind::write, "a", 0s, 1s), swap("a", "b", 2s, 9s), swap("a", "c", 2s, 9s)}))
-      << "one of two";
+      << "only one of two concurrent swaps may succeed";
   EXPECT_TRUE(linearizable({op(Kind::write, "a", 0s, 1s), swap("a", "b", 2s, 9s), differs("a", 2s, 9s)}));
   EXPECT_FALSE(linearizable({op(Kind::write, "a", 0s, 1s), differs("a", 2s, 3s)}));
   EXPECT_TRUE(linearizable({op(Kind::write, "a", 0s, 1s), differs("", 2s, 3s), differs("b", 2s, 3s)}));
@@ -91,7 +91,7 @@ TEST(History, AWriteWithAPreconditionHappensWhereItHoldsAndIsRefusedWhereItDoesN
   EXPECT_FALSE(linearizable({op(Kind::write, "c", 0s, 1s), maybe_swap("a", "b", 2s), op(Kind::read, "b", 4s, 5s)}));
 }
 
-TEST(History, WhatMayVanishIsGoneForGood) {
+TEST(History, VanishedValueDoesNotReturn) {
   EXPECT_TRUE(linearizable({op(Kind::write, "a", 0s, 1s), op(Kind::read, "", 2s, 3s)}, true));
   EXPECT_FALSE(
       linearizable({op(Kind::write, "a", 0s, 1s), op(Kind::read, "", 2s, 3s), op(Kind::read, "a", 4s, 5s)}, true));

@@ -4,7 +4,7 @@
 
 namespace hansa::sim {
 
-const ReferenceRegistry::Repository* ReferenceRegistry::known(const oci::RepositoryName& repository) const {
+const ReferenceRegistry::Repository* ReferenceRegistry::find_repository(const oci::RepositoryName& repository) const {
   const auto found = repositories_.find(repository);
   return found == repositories_.end() ? nullptr : &found->second;
 }
@@ -16,7 +16,7 @@ void ReferenceRegistry::push_blob(const oci::RepositoryName& repository, const o
 }
 
 bool ReferenceRegistry::has_blob(const oci::RepositoryName& repository, const oci::Digest& digest) const {
-  const auto* one = known(repository);
+  const auto* one = find_repository(repository);
   return one != nullptr && (one->blobs.contains(digest) || one->manifests.contains(digest));
 }
 
@@ -29,7 +29,7 @@ bool ReferenceRegistry::mount(const oci::RepositoryName& repository, const std::
   return source;
 }
 
-bool ReferenceRegistry::Repository::holds(const oci::Digest& digest) const {
+bool ReferenceRegistry::Repository::is_referenced(const oci::Digest& digest) const {
   return std::ranges::any_of(manifests, [&digest](const auto& entry) {
     const Image& image = entry.second;
     if (!image.children.empty()) return std::ranges::find(image.children, digest) != image.children.end();
@@ -41,7 +41,7 @@ ReferenceRegistry::Refusal ReferenceRegistry::delete_blob(const oci::RepositoryN
                                                           const oci::Digest& digest) {
   if (!has_blob(repository, digest)) return ErrorCode::not_found;
   auto& one = repositories_[repository];
-  if (one.holds(digest)) return ErrorCode::referenced;
+  if (one.is_referenced(digest)) return ErrorCode::referenced;
   one.blobs.erase(digest);
   return std::nullopt;
 }
@@ -57,20 +57,20 @@ bool ReferenceRegistry::Repository::has_parts(const Image& image) const {
 
 ReferenceRegistry::Refusal ReferenceRegistry::Repository::precondition(const Put& push) const {
   for (const auto& tag : push.tags) {
-    const auto shown = tags.find(tag);
-    const bool exists = shown != tags.end();
+    const auto current_tag = tags.find(tag);
+    const bool exists = current_tag != tags.end();
     if (push.if_none_match && exists) return ErrorCode::precondition;
-    if (push.if_match && (!exists || shown->second != *push.if_match)) return ErrorCode::precondition;
+    if (push.if_match && (!exists || current_tag->second != *push.if_match)) return ErrorCode::precondition;
   }
   return std::nullopt;
 }
 
 ReferenceRegistry::Refusal ReferenceRegistry::put(const oci::RepositoryName& repository, const Put& push) {
-  const auto* before = known(repository);
+  const auto* before = find_repository(repository);
   const Repository none;
-  const Repository& looked_at = before != nullptr ? *before : none;
-  if (!looked_at.has_parts(push.image)) return ErrorCode::missing_reference;
-  if (const auto refusal = looked_at.precondition(push)) return refusal;
+  const Repository& current = before != nullptr ? *before : none;
+  if (!current.has_parts(push.image)) return ErrorCode::missing_reference;
+  if (const auto refusal = current.precondition(push)) return refusal;
   auto& one = repositories_[repository];
   one.manifests.insert_or_assign(push.image.digest, push.image);
   for (const auto& tag : push.tags) one.tags.insert_or_assign(tag, push.image.digest);
@@ -86,7 +86,7 @@ ReferenceRegistry::Refusal ReferenceRegistry::remove(const oci::RepositoryName& 
     return std::nullopt;
   }
   const auto& digest = std::get<oci::Digest>(reference);
-  if (one.holds(digest)) return ErrorCode::referenced;
+  if (one.is_referenced(digest)) return ErrorCode::referenced;
   one.manifests.erase(digest);
   std::erase_if(one.tags, [&digest](const auto& entry) { return entry.second == digest; });
   return std::nullopt;
@@ -94,11 +94,11 @@ ReferenceRegistry::Refusal ReferenceRegistry::remove(const oci::RepositoryName& 
 
 std::optional<oci::Digest> ReferenceRegistry::find(const oci::RepositoryName& repository,
                                                    const oci::Reference& reference) const {
-  const auto* one = known(repository);
+  const auto* one = find_repository(repository);
   if (one == nullptr) return std::nullopt;
   if (const auto* tag = std::get_if<oci::Tag>(&reference)) {
-    const auto shown = one->tags.find(tag->text());
-    return shown == one->tags.end() ? std::nullopt : std::optional(shown->second);
+    const auto current_tag = one->tags.find(tag->text());
+    return current_tag == one->tags.end() ? std::nullopt : std::optional(current_tag->second);
   }
   const auto& digest = std::get<oci::Digest>(reference);
   return one->manifests.contains(digest) ? std::optional(digest) : std::nullopt;
@@ -115,7 +115,7 @@ std::vector<std::string> ReferenceRegistry::repositories() const {
 }
 
 std::optional<std::vector<std::string>> ReferenceRegistry::tags(const oci::RepositoryName& repository) const {
-  const auto* one = known(repository);
+  const auto* one = find_repository(repository);
   if (one == nullptr || one->empty()) return std::nullopt;
   std::vector<std::string> names;
   for (const auto& [tag, digest] : one->tags) names.push_back(tag);
@@ -125,7 +125,7 @@ std::optional<std::vector<std::string>> ReferenceRegistry::tags(const oci::Repos
 std::vector<std::string> ReferenceRegistry::referrers(const oci::RepositoryName& repository,
                                                       const oci::Digest& subject) const {
   std::vector<std::string> found;
-  const auto* one = known(repository);
+  const auto* one = find_repository(repository);
   if (one == nullptr) return found;
   for (const auto& [digest, image] : one->manifests) {
     if (image.subject == subject) found.push_back(digest.text());

@@ -1,6 +1,5 @@
-// ReferenceRegistry: what requests of the distribution specification come to where they come one at a time, nothing
-// fails and nothing is collected. Sets of digests and names; it knows nothing of members, revisions and bytes. What the
-// answers of a cluster are held against (oracle_run.h).
+// ReferenceRegistry is a minimal in-memory model of the OCI distribution specification for sequential requests, without
+// failures or garbage collection. It tracks only digests and names. OracleRun compares a cluster's responses with it.
 #pragma once
 
 #include <map>
@@ -17,28 +16,28 @@ namespace hansa::sim {
 
 class ReferenceRegistry {
  public:
-  using Refusal = std::optional<ErrorCode>;  // nullopt: done
+  using Refusal = std::optional<ErrorCode>;  // nullopt means success.
 
   struct Put {
     Image image;
     std::vector<std::string> tags = {};
-    std::optional<oci::Digest> if_match = {};  // what every tag must show
-    bool if_none_match = false;                // none of the tags may exist
+    std::optional<oci::Digest> if_match = {};  // Every tag must point to this digest.
+    bool if_none_match = false;                // None of the tags may exist.
   };
 
   void push_blob(const oci::RepositoryName& repository, const oci::Digest& digest);
-  // Whether there was a source.
+  // Returns true if a source repository has the blob. Without `from`, any repository can be the source.
   bool mount(const oci::RepositoryName& repository, const std::optional<oci::RepositoryName>& from,
              const oci::Digest& digest);
   Refusal delete_blob(const oci::RepositoryName& repository, const oci::Digest& digest);
   Refusal put(const oci::RepositoryName& repository, const Put& push);
-  // A tag alone, or a manifest with all its tags.
+  // Deletes a tag, or a manifest with all its tags.
   Refusal remove(const oci::RepositoryName& repository, const oci::Reference& reference);
 
   bool has_blob(const oci::RepositoryName& repository, const oci::Digest& digest) const;
   std::optional<oci::Digest> find(const oci::RepositoryName& repository, const oci::Reference& reference) const;
   std::vector<std::string> repositories() const;
-  // nullopt: there is no such repository.
+  // Returns nullopt if the repository does not exist.
   std::optional<std::vector<std::string>> tags(const oci::RepositoryName& repository) const;
   std::vector<std::string> referrers(const oci::RepositoryName& repository, const oci::Digest& subject) const;
 
@@ -50,9 +49,9 @@ class ReferenceRegistry {
     bool empty() const { return blobs.empty() && manifests.empty(); }
     Refusal precondition(const Put& push) const;
     bool has_parts(const Image& image) const;
-    bool holds(const oci::Digest& digest) const;  // a manifest names it
+    bool is_referenced(const oci::Digest& digest) const;
   };
-  const Repository* known(const oci::RepositoryName& repository) const;  // null: it never had anything
+  const Repository* find_repository(const oci::RepositoryName& repository) const;  // Null if it never had content.
 
   std::map<oci::RepositoryName, Repository> repositories_;
 };

@@ -16,7 +16,7 @@ SimClock::SimClock(const World& world, std::string_view node) : world_(world), w
 }
 
 void SimClock::suspend(io::Duration by) {
-  HANSA_ASSERT(by >= io::Duration::zero(), "nobody sleeps backwards");
+  HANSA_ASSERT(by >= io::Duration::zero(), "the duration of a suspend must not be negative");
   suspended_ += by;
   wall_offset_ += by;
 }

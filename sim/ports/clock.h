@@ -1,5 +1,6 @@
-// SimClock: one node's three clocks over the world's time. Each can be moved alone: people set wall clocks, machines
-// are suspended, and no two nodes agree. Timers follow the world, not these clocks.
+// SimClock provides the wall, monotonic and boot clocks of one simulated node, all derived from the world's virtual
+// time. Each clock can be changed independently, to model clock steps, suspension and drift. Timers follow the world's
+// time and are not affected.
 #pragma once
 
 #include "io/clock.h"
@@ -9,19 +10,20 @@ namespace hansa::sim {
 
 class SimClock final : public io::Clock {
  public:
-  // The origins differ from node to node, drawn from the world's seed and `node`, so that a comparison across nodes or
-  // across kinds of clock shows.
+  // The monotonic origin is derived from the world's seed and `node`, so that code which compares times across nodes or
+  // across kinds of clock fails in tests.
   SimClock(const World& world, std::string_view node);
 
   io::WallTime wall() const override { return wall_origin_ + world_.now() + wall_offset_; }
   io::MonotonicTime monotonic() const override { return {monotonic_origin_ + world_.now() + drift()}; }
   io::BootTime boot() const override { return {monotonic_origin_ + world_.now() + drift() + suspended_}; }
 
-  // Somebody sets the wall clock; both directions.
+  // Steps the wall clock. `by` may be negative.
   void jump_wall(io::Duration by) { wall_offset_ += by; }
-  // The machine slept: wall and boot go on, monotonic stands still. REQUIRES: by >= 0.
+  // Simulates a suspend: the wall and boot clocks advance by `by`, the monotonic clock does not. REQUIRES: by >= 0.
   void suspend(io::Duration by);
-  // Monotonic and boot run faster (or slower) by this many parts in a million from now on. REQUIRES: > -1,000,000.
+  // Makes the monotonic and boot clocks run fast (or slow, if negative) from now on. REQUIRES: parts_per_million >
+  // -1,000,000.
   void set_drift(std::int64_t parts_per_million);
 
  private:
@@ -32,8 +34,8 @@ class SimClock final : public io::Clock {
   io::Duration monotonic_origin_{};
   io::Duration wall_offset_{};
   io::Duration suspended_{};
-  io::Duration drift_until_now_{};  // gathered under earlier rates
-  io::Duration drift_since_{};      // world time at which the present rate began
+  io::Duration drift_until_now_{};  // Accumulated under earlier rates.
+  io::Duration drift_since_{};      // World time at which the current rate began.
   std::int64_t drift_rate_ = 0;
 };
 

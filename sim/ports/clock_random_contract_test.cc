@@ -1,4 +1,4 @@
-// The promises of io/clock.h and io/random.h, kept by the real ports and the simulated ones.
+// Contract tests for io/clock.h and io/random.h, run against the real and the simulated implementations.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -25,7 +25,7 @@ io::Task<void> sleep_shortly() {
   EXPECT_TRUE(slept);
 }
 
-// Monotonic and boot time cover at least what a timer waited for, and all three kinds move on.
+// Monotonic and boot time advance by at least the timer's delay, and the wall clock changes too.
 TYPED_TEST(ClockContract, TimePassesWhileATimerRuns) {
   const io::Clock& clock = this->harness.clock();
   const auto monotonic = clock.monotonic();
@@ -56,7 +56,7 @@ TYPED_TEST(ClockContract, BootTimeIsAtLeastMonotonicTime) {
   EXPECT_GE(this->harness.clock().boot().since_boot, monotonic.since_origin);
 }
 
-// The year is plausible: a clock that forgot its epoch shows.
+// A clock with the wrong epoch would report an implausible year.
 TYPED_TEST(ClockContract, WallTimeCountsFromTheUnixEpoch) {
   EXPECT_GT(this->harness.clock().wall(), std::chrono::sys_days(std::chrono::year(2024) / 1 / 1));
   EXPECT_LT(this->harness.clock().wall(), std::chrono::sys_days(std::chrono::year(2100) / 1 / 1));
@@ -72,7 +72,7 @@ TYPED_TEST_SUITE(RandomContract, Harnesses);
 TYPED_TEST(RandomContract, FillsEveryByteOfAnyLength) {
   for (const std::size_t size : {0U, 1U, 7U, 8U, 9U, 1000U}) {
     std::vector<std::byte> seen(size);
-    // A byte that is never written stays zero in all 20 draws; chance does that once in 2^160.
+    // A byte that is never written stays zero in all 20 draws. The chance of a false failure is 2^-160.
     for (int i = 0; i < 20; ++i) {
       std::vector<std::byte> drawn(size);
       this->harness.random().fill(drawn);
@@ -103,7 +103,7 @@ TYPED_TEST(RandomContract, HexHasTwoDigitsPerByte) {
   EXPECT_EQ(text.find_first_not_of("0123456789abcdef"), std::string::npos);
 }
 
-TEST(SimClock, EachClockMovesByItself) {
+TEST(SimClock, EachClockCanBeChangedIndependently) {
   World world;
   SimClock clock(world, "a");
   const auto wall = clock.wall();

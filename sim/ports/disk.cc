@@ -10,8 +10,8 @@
 namespace hansa::sim {
 namespace {
 
-constexpr std::uint64_t kTotalWithoutLimit = 1024 * GiB;  // what space() says when no capacity is set
-constexpr std::string_view kPid = "1";                    // every simulated process
+constexpr std::uint64_t kTotalWithoutLimit = 1024 * GiB;  // Reported by space() if no capacity is set.
+constexpr std::string_view kPid = "1";                    // Used for every simulated process.
 constexpr std::byte kFlippedBit{1};
 
 std::size_t index_of(Call call) {
@@ -27,14 +27,14 @@ SimDisk::~SimDisk() = default;
 
 void SimDisk::stop(Loss loss) {
   const MutexLock lock(mutex_);
-  ++life_;
+  ++incarnation_;
   on_ = false;
   locked_.clear();
   if (loss == Loss::nothing) return;
   tree_->lose_names(random_);
   for (const auto& inode : tree_->all()) {
     write_back_in_part(*inode, random_);
-    inode->data = inode->platter;
+    inode->data = inode->persisted;
   }
 }
 
@@ -45,7 +45,7 @@ void SimDisk::start() {
 
 void SimDisk::fail(Fault fault) {
   const MutexLock lock(mutex_);
-  HANSA_ASSERT(fault.nth > 0, "the first call is number 1");
+  HANSA_ASSERT(fault.nth > 0, "calls are numbered from 1");
   faults_.push_back(fault);
 }
 
@@ -69,29 +69,29 @@ void SimDisk::set_capacity(std::optional<std::uint64_t> bytes) {
   capacity_ = bytes;
 }
 
-void SimDisk::set_delay(io::Duration least, io::Duration most) {
+void SimDisk::set_delay(io::Duration min, io::Duration max) {
   const MutexLock lock(mutex_);
-  HANSA_ASSERT(io::Duration::zero() <= least && least <= most, "a delay is drawn from least to most");
-  delay_least_ = least;
-  delay_most_ = most;
+  HANSA_ASSERT(io::Duration::zero() <= min && min <= max, "the minimum delay must be between zero and the maximum");
+  min_delay_ = min;
+  max_delay_ = max;
 }
 
 void SimDisk::flip(const std::string& path, std::uint64_t offset) {
   const MutexLock lock(mutex_);
   const auto file = tree_->find(path, "flip");
-  HANSA_ASSERT(file && offset < (*file)->data.size(), "a bit can only flip where a byte is");
+  HANSA_ASSERT(file && offset < (*file)->data.size(), "the byte to flip must exist");
   (*file)->data[offset] ^= kFlippedBit;
-  if (offset < (*file)->platter.size()) (*file)->platter[offset] ^= kFlippedBit;
+  if (offset < (*file)->persisted.size()) (*file)->persisted[offset] ^= kFlippedBit;
 }
 
 std::unique_ptr<SimTree> SimDisk::image() const {
   const MutexLock lock(mutex_);
-  return tree_->copy_of_platter();
+  return tree_->copy_of_persisted();
 }
 
-void SimDisk::set_back(std::unique_ptr<SimTree> image) {
+void SimDisk::roll_back(std::unique_ptr<SimTree> image) {
   const MutexLock lock(mutex_);
-  HANSA_ASSERT(!on_, "a disk is changed while the machine is off");
+  HANSA_ASSERT(!on_, "the disk must be stopped before its content is replaced");
   tree_ = image ? std::move(image) : std::make_unique<SimTree>();
 }
 
@@ -106,11 +106,11 @@ bool SimDisk::has(const std::string& path) const {
 }
 
 Result<void> SimDisk::begin(Call call, const std::string& path) {
-  HANSA_ASSERT(!forbid_on_loop_ || world_.may_block(), "a call of the disk on an event loop");
+  HANSA_ASSERT(!forbid_on_loop_ || world_.may_block(), "disk call on an event loop");
   if (!on_) return make_error(ErrorCode::io, Subject::file, path + ": the machine is off");
-  if (delay_most_ > io::Duration::zero()) {
-    const auto time = random_.between(static_cast<std::uint64_t>(delay_least_.count()),
-                                      static_cast<std::uint64_t>(delay_most_.count()));
+  if (max_delay_ > io::Duration::zero()) {
+    const auto time =
+        random_.between(static_cast<std::uint64_t>(min_delay_.count()), static_cast<std::uint64_t>(max_delay_.count()));
     world_.charge(io::Duration(time));
   }
   ++counts_[index_of(Call::any)];
@@ -122,15 +122,15 @@ Result<void> SimDisk::begin(Call call, const std::string& path) {
     if (here->nth > 0) --here->nth;
     if (here->nth > 0) continue;
     failure = here->code;
-    if (!here->for_ever) faults_.erase(here);
+    if (!here->permanent) faults_.erase(here);
   }
   if (!failure) return {};
   if (call == Call::open || call == Call::size || call == Call::read) unreadable_.insert(path);
   return make_error(*failure, Subject::file, path + ": a fault was drawn");
 }
 
-Result<void> SimDisk::check_alive(std::uint64_t life, const std::string& path) const {
-  if (life != life_) return make_error(ErrorCode::io, Subject::file, path + ": opened before a crash");
+Result<void> SimDisk::check_alive(std::uint64_t incarnation, const std::string& path) const {
+  if (incarnation != incarnation_) return make_error(ErrorCode::io, Subject::file, path + ": opened before a crash");
   return {};
 }
 
@@ -160,7 +160,7 @@ Result<void> SimDisk::rename(const std::string& from, const std::string& to) {
   if (!moved) return errno_error(ENOENT, what);
   if (source.name.empty() || place.name.empty()) return errno_error(EBUSY, what);
   const auto replaced = place.target();
-  if (replaced == moved) return {};  // as POSIX has it, both names stay
+  if (replaced == moved) return {};  // POSIX keeps both names.
   if (replaced && replaced->directory != moved->directory) {
     return errno_error(replaced->directory ? EISDIR : ENOTDIR, what);
   }

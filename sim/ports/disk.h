@@ -1,22 +1,24 @@
-// SimDisk: a file system in memory that forgets like a real one. What was written is seen at once by all, but only
-// what was synced survives a crash; names and bytes are synced apart (see io/disk.h).
+// SimDisk is an in-memory file system that loses data in a crash as a real one does. Writes are visible immediately,
+// but only synced data is sure to survive. File contents and directory entries are synced separately (see io/disk.h).
 //
 //   SimDisk disk(world, "node-1");
-//   disk.crash();                                    // power cut and power back
-//   disk.stop(Loss::unsynced); ...; disk.start();    // off in between: every call fails, so old tasks write nothing
-//   disk.stop(Loss::nothing); ...                    // kill -9: the kernel lives on, the process's files are gone
+//   disk.crash();                                    // power failure and immediate restart
+//   disk.stop(Loss::unsynced); ...; disk.start();    // every call in between fails, so old tasks cannot write
+//   disk.stop(Loss::nothing); ...                    // kill -9: open files are closed, the page cache survives
 //   disk.fail({.call = Call::sync, .nth = 3});       // the third sync from now fails with EIO
-//   for (n = 1; ...; ++n) disk.fail({.nth = n});     // every n-th call of a workload
+//   for (n = 1; ...; ++n) disk.fail({.nth = n});     // fails each call of a workload in turn
 //   disk.set_capacity(1 * MiB);  disk.set_delay(1ms, 50ms);  disk.flip("/data/blob", 17);
 //
-// A crash. Every open file is dead for good (ErrorCode::io) and locks are free. Of each file every unsynced 4 KiB page
-// is kept, lost or torn at a 512-byte sector, and an unsynced length is the old one, the new one or between. Of the
-// unsynced changes of names each directory keeps a beginning of its history; a rename between two directories happens
-// in both or in neither.
-// A failed sync() forgets: each dirty page reached the disk, or did not, or half of it did, and is clean now. Reads
-// still show what was written, and a later sync() succeeds without writing it. A failed write leaves a part.
+// After a crash, every open file fails with ErrorCode::io and all locks are released. Each unsynced 4 KiB page is kept,
+// lost or torn at a 512-byte sector. An unsynced length becomes the old one, the new one or a value in between. Each
+// directory keeps a prefix of its unsynced changes, and a rename between two directories survives in both or neither.
 //
-// All draws come from the world's seed and the disk's name. Thread-safe, but then threads decide the order of draws.
+// After a failed sync(), each dirty page was written completely, partly or not at all, and is marked clean. Reads still
+// return the new data, and a later sync() succeeds without persisting it. A failed write() writes a prefix of its data.
+//
+// Random choices derive from the world's seed and the disk's name.
+//
+// Thread safety: all methods are thread-safe, but a run with several threads is not reproducible.
 #pragma once
 
 #include <array>
@@ -29,15 +31,15 @@
 #include <string_view>
 #include <vector>
 
+#include "base/mutex.h"
 #include "io/disk.h"
 #include "sim/ports/random.h"
 #include "sim/ports/world.h"
-#include "base/mutex.h"
 
 namespace hansa::sim {
 
 enum class Call : std::uint8_t {
-  any,  // in a Fault: of whatever kind
+  any,  // In a Fault, matches every kind of call.
   open,
   read,
   write,
@@ -58,11 +60,12 @@ inline constexpr std::size_t kCalls = 16;
 
 struct Fault {
   Call call = Call::any;
-  std::uint64_t nth = 1;           // of the calls of that kind from now on
-  ErrorCode code = ErrorCode::io;  // or out_of_space
-  bool for_ever = false;           // and every later one too: the disk is broken
+  std::uint64_t nth = 1;           // The nth matching call from now on fails.
+  ErrorCode code = ErrorCode::io;  // Or out_of_space.
+  bool permanent = false;          // If true, all later matching calls fail too.
 };
 
+// Selects which data is lost when a machine stops: nothing (kill -9) or unsynced data (power failure).
 enum class Loss : std::uint8_t { nothing, unsynced };
 
 inline constexpr std::uint64_t kPage = 4 * KiB;
@@ -85,24 +88,24 @@ class SimDisk final : public io::Disk {
 
   void fail(Fault fault);
   void clear_faults();
-  // Calls so far, faults included; Call::any: of all kinds.
+  // Returns the number of calls so far, including failed ones. Call::any counts all kinds.
   std::uint64_t calls(Call call) const;
-  // Whether a fault once kept somebody from reading this file: what lies there is as it was.
+  // Returns true if an injected fault has ever made an open, size or read of this file fail. Its content is unaffected.
   bool was_unreadable(const std::string& path) const;
-  // Bytes that all files together may hold; none: no limit.
+  // Limits the total size of all files. nullopt removes the limit.
   void set_capacity(std::optional<std::uint64_t> bytes);
-  // Every call made by blocking work takes a time drawn from this range.
-  void set_delay(io::Duration least, io::Duration most);
-  // Inverts one bit of the byte at `offset`, on the platter and in memory. The file exists and is long enough.
+  // Makes each call from blocking work take a random amount of virtual time in this range.
+  void set_delay(io::Duration min, io::Duration max);
+  // Flips one bit of the byte at `offset`, in both the cached and the persisted copy. REQUIRES: that byte exists.
   void flip(const std::string& path, std::uint64_t offset);
-  // What a copy of the disk would have now: what is on the platter.
+  // Returns a snapshot of the persisted state.
   std::unique_ptr<SimTree> image() const;
-  // The disk is what it was then; null: a new, empty one. REQUIRES: off, between stop() and start().
-  void set_back(std::unique_ptr<SimTree> image);
-  std::size_t memory() const;  // bytes of this process that its files take
-  // Whether there is such a file, also while the machine is off. No call of the disk.
+  // Replaces the content with `image`, or empties the disk if `image` is null. REQUIRES: the disk is stopped.
+  void roll_back(std::unique_ptr<SimTree> image);
+  std::size_t memory() const;  // Returns the heap bytes used by file contents.
+  // Returns true if the path exists. Works while the disk is stopped and does not count as a call.
   bool has(const std::string& path) const;
-  // Calls from an event that is not blocking work stop the process: they would block an event loop.
+  // Makes calls from outside blocking work abort the process, because they would block an event loop.
   void forbid_on_loop() { forbid_on_loop_ = true; }
 
   Result<std::unique_ptr<io::File>> open(const std::string& path, io::OpenMode mode) override;
@@ -120,24 +123,24 @@ class SimDisk final : public io::Disk {
   friend class SimFile;
   friend class SimLock;
 
-  // Counts the call and says whether it fails; with mutex_ held.
+  // Counts the call, applies the delay and returns any injected fault. REQUIRES: mutex_ is held.
   Result<void> begin(Call call, const std::string& path);
-  Result<void> check_alive(std::uint64_t life, const std::string& path) const;
+  Result<void> check_alive(std::uint64_t incarnation, const std::string& path) const;
 
   World& world_;
   mutable Mutex mutex_;
   SimRandom random_;
   std::unique_ptr<SimTree> tree_;
-  std::uint64_t life_ = 1;  // a handle of an earlier life is dead
+  std::uint64_t incarnation_ = 1;  // Handles opened in an earlier incarnation are invalid.
   bool on_ = true;
   bool forbid_on_loop_ = false;
   std::set<const SimInode*> locked_;
-  std::list<Fault> faults_;  // nth counts down
+  std::list<Fault> faults_;  // Fault::nth counts down.
   std::array<std::uint64_t, kCalls> counts_{};
-  std::set<std::string> unreadable_;  // paths, at some time
+  std::set<std::string> unreadable_;  // See was_unreadable().
   std::optional<std::uint64_t> capacity_;
-  io::Duration delay_least_{};
-  io::Duration delay_most_{};
+  io::Duration min_delay_{};
+  io::Duration max_delay_{};
 };
 
 }  // namespace hansa::sim

@@ -1,4 +1,4 @@
-// The promises of io/disk.h that hold while nothing crashes, kept by the real disk and the simulated one.
+// Contract tests for io/disk.h without crashes, run against the real and the simulated disk.
 #include <gtest/gtest.h>
 
 #include <linux/magic.h>
@@ -31,7 +31,7 @@ class DiskContract : public testing::Test {
     ASSERT_TRUE((*file)->truncate(0));
     ASSERT_TRUE((*file)->write(0, as_bytes(text)));
   }
-  // The file's text, or the name of the error.
+  // Returns the file's content, or the name of the error code.
   std::string read_file(std::string_view name) {
     auto file = disk().open(path(name), OpenMode::read);
     if (!file) return std::string(to_string(file.error().code));
@@ -62,25 +62,25 @@ TYPED_TEST(DiskContract, OpenModesDifferOnlyInWhatMustExist) {
   EXPECT_EQ(this->outcome(this->disk().open(this->path("a"), OpenMode::create)), "ok");
   EXPECT_EQ(this->outcome(this->disk().open(this->path("a"), OpenMode::write)), "ok");
   EXPECT_EQ(this->outcome(this->disk().open(this->path("b"), OpenMode::create)), "ok");
-  EXPECT_EQ(this->outcome(this->disk().open(this->path("no/such/folder"), OpenMode::create)), "not_found");
+  EXPECT_EQ(this->outcome(this->disk().open(this->path("no/such/directory"), OpenMode::create)), "not_found");
   EXPECT_EQ(this->outcome(this->disk().open(this->path("a/b"), OpenMode::create)), "io");
 }
 
-TYPED_TEST(DiskContract, ADirectoryIsNoFileToOpen) {
+TYPED_TEST(DiskContract, OpeningADirectoryFails) {
   for (const auto mode : {OpenMode::read, OpenMode::write, OpenMode::create}) {
     EXPECT_EQ(this->outcome(this->disk().open(this->harness.directory(), mode)), "io");
   }
   EXPECT_EQ(this->outcome(this->disk().open(this->harness.directory(), OpenMode::create_new)), "exists");
 }
 
-TYPED_TEST(DiskContract, APrivateFileIsItsOwnersAlone) {
+TYPED_TEST(DiskContract, PrivateFileIsAccessibleOnlyToItsOwner) {
   constexpr mode_t others = 077;
   this->write_file("known", "kept");
   for (const char* name : {"made", "known"}) {
     auto file = this->disk().open(this->path(name), OpenMode::create_private);
     ASSERT_TRUE(file) << describe(file.error());
     struct stat info{};
-    if ((*file)->descriptor() < 0) continue;  // simulated files have no mode
+    if ((*file)->descriptor() < 0) continue;  // Simulated files have no mode.
     ASSERT_EQ(::fstat((*file)->descriptor(), &info), 0);
     EXPECT_EQ(info.st_mode & others, 0U) << name;
   }
@@ -93,7 +93,7 @@ TYPED_TEST(DiskContract, ErrorsNameThePath) {
   EXPECT_NE(missing.error().message.find(this->path("missing")), std::string::npos) << missing.error().message;
 }
 
-TYPED_TEST(DiskContract, CreateKeepsWhatIsThere) {
+TYPED_TEST(DiskContract, CreateKeepsExistingContent) {
   this->write_file("a", "old");
   ASSERT_TRUE(this->disk().open(this->path("a"), OpenMode::create));
   EXPECT_EQ(this->read_file("a"), "old");
@@ -106,14 +106,14 @@ TYPED_TEST(DiskContract, ReadsAndWritesGoToTheirOffset) {
   std::array<std::byte, 5> out{};
   EXPECT_EQ(file->read(6, out).value(), 5U);
   EXPECT_EQ(as_text(out), "there");
-  EXPECT_EQ(file->read(9, out).value(), 2U) << "fewer at the end";
+  EXPECT_EQ(file->read(9, out).value(), 2U) << "a read is short at the end of the file";
   EXPECT_EQ(file->read(11, out).value(), 0U);
   EXPECT_EQ(file->read(1000, out).value(), 0U);
   EXPECT_EQ(file->read(0, {}).value(), 0U);
 }
 
-// Whole blocks over what is cached and behind it, then what direct I/O cannot take: by address, by offset, by length.
-TYPED_TEST(DiskContract, DirectWritesAreWritesLikeAnyOther) {
+// Writes aligned blocks over and beyond cached data, then writes whose address, offset or length is not aligned.
+TYPED_TEST(DiskContract, DirectWritesBehaveLikeOrdinaryWrites) {
   constexpr std::size_t block = direct_alignment;
   struct Write {
     std::size_t address, offset, length;
@@ -133,7 +133,7 @@ TYPED_TEST(DiskContract, DirectWritesAreWritesLikeAnyOther) {
   }
 }
 
-TEST(RealDisk, DirectWritesLeaveThePageCacheAlone) {
+TEST(RealDisk, DirectWritesBypassThePageCache) {
   RealHarness harness;
   auto file = harness.disk().open(harness.directory() + "/a", OpenMode::create_new).value();
   struct statfs system{};
@@ -178,7 +178,7 @@ TYPED_TEST(DiskContract, AFileOpenedForReadingCannotBeChanged) {
   EXPECT_EQ(this->read_file("a"), "old");
 }
 
-TYPED_TEST(DiskContract, EverybodySeesAWriteAtOnceAndSyncsSucceed) {
+TYPED_TEST(DiskContract, WritesAreVisibleImmediatelyAndSyncsSucceed) {
   auto writer = this->disk().open(this->path("a"), OpenMode::create_new).value();
   auto reader = this->disk().open(this->path("a"), OpenMode::read).value();
   ASSERT_TRUE(writer->write(0, as_bytes("text")));
@@ -216,7 +216,7 @@ TYPED_TEST(DiskContract, RenameRefusesToMixFilesAndDirectories) {
   EXPECT_EQ(this->disk().info(this->path("e/sub")).value().directory, true);
 }
 
-TYPED_TEST(DiskContract, AnOpenFileSurvivesItsNames) {
+TYPED_TEST(DiskContract, OpenFileSurvivesRenameAndRemove) {
   this->write_file("a", "text");
   auto file = this->disk().open(this->path("a"), OpenMode::write).value();
   ASSERT_TRUE(this->disk().rename(this->path("a"), this->path("b")));
@@ -235,7 +235,7 @@ TYPED_TEST(DiskContract, ALinkIsASecondNameOfTheSameFile) {
   EXPECT_EQ(this->outcome(this->disk().link(this->path("a"), this->path("b"))), "exists");
   EXPECT_EQ(this->outcome(this->disk().link(this->path("missing"), this->path("c"))), "not_found");
   EXPECT_EQ(this->outcome(this->disk().link(this->harness.directory(), this->path("c"))), "io");
-  // Renaming one name onto the other of the same file changes nothing, as POSIX has it.
+  // POSIX specifies that a rename between two links to the same file does nothing.
   ASSERT_TRUE(this->disk().rename(this->path("a"), this->path("b")));
   EXPECT_EQ(this->disk().info(this->path("a")).value().links, 2U);
   ASSERT_TRUE(this->disk().remove(this->path("a")));
@@ -243,7 +243,7 @@ TYPED_TEST(DiskContract, ALinkIsASecondNameOfTheSameFile) {
   EXPECT_EQ(this->disk().info(this->path("b")).value().links, 1U);
 }
 
-TYPED_TEST(DiskContract, RemoveTakesFilesAndEmptyDirectoriesOnly) {
+TYPED_TEST(DiskContract, RemoveDeletesOnlyFilesAndEmptyDirectories) {
   this->write_file("a", "text");
   ASSERT_TRUE(this->disk().make_directories(this->path("d/e")));
   EXPECT_EQ(this->outcome(this->disk().remove(this->path("d"))), "io");
@@ -263,7 +263,7 @@ TYPED_TEST(DiskContract, MakeDirectoriesMakesParentsAndAcceptsWhatExists) {
   EXPECT_EQ(this->outcome(this->disk().make_directories(this->path("f/g"))), "io");
 }
 
-TYPED_TEST(DiskContract, ListIsSortedAndTellsDirectories) {
+TYPED_TEST(DiskContract, ListIsSortedAndIdentifiesDirectories) {
   for (const char* name : {"b", "a", "c", ".hidden", "B"}) this->write_file(name, "");
   ASSERT_TRUE(this->disk().make_directories(this->path("aa")));
   std::string seen;
@@ -275,7 +275,7 @@ TYPED_TEST(DiskContract, ListIsSortedAndTellsDirectories) {
   EXPECT_EQ(this->outcome(this->disk().list(this->path("a"))), "io");
 }
 
-TYPED_TEST(DiskContract, InfoTellsKindSizeAndLinks) {
+TYPED_TEST(DiskContract, InfoReportsKindSizeAndLinks) {
   this->write_file("a", "12345");
   const auto file = this->disk().info(this->path("a")).value();
   EXPECT_FALSE(file.directory);
@@ -292,7 +292,7 @@ TYPED_TEST(DiskContract, SpaceIsPlausible) {
   EXPECT_EQ(this->outcome(this->disk().space(this->path("missing"))), "not_found");
 }
 
-TYPED_TEST(DiskContract, ALockIsHeldByOneUntilItIsDropped) {
+TYPED_TEST(DiskContract, LockIsExclusiveUntilReleased) {
   auto lock = this->disk().lock(this->harness.directory());
   ASSERT_TRUE(lock) << describe(lock.error());
   const auto second = this->disk().lock(this->harness.directory());
@@ -306,7 +306,7 @@ TYPED_TEST(DiskContract, ALockIsHeldByOneUntilItIsDropped) {
   EXPECT_EQ(this->outcome(this->disk().lock(this->path("missing"))), "not_found");
 }
 
-TYPED_TEST(DiskContract, ALockTellsWhenAnotherDirectoryLiesInThePlaceOfItsOwn) {
+TYPED_TEST(DiskContract, LockDetectsThatItsDirectoryWasReplaced) {
   const std::string directory = this->path("data");
   ASSERT_TRUE(this->disk().make_directories(directory));
   const auto lock = this->disk().lock(directory);

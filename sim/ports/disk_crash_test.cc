@@ -1,5 +1,5 @@
-// What a SimDisk loses and keeps: the promises of io/disk.h about durability, in both directions. A fake that never
-// loses anything proves nothing, so every "may" is shown to happen for some seed.
+// Tests that SimDisk keeps what io/disk.h guarantees and can lose everything else. A fake that never loses data would
+// hide bugs, so each permitted loss must occur for some seed.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -40,10 +40,10 @@ void make_durable(io::Disk& disk, const std::string& path, const std::string& te
   EXPECT_TRUE(disk.sync_directory(path.substr(0, std::max<std::size_t>(path.rfind('/'), 1))));
 }
 
-// How often each state was seen over all seeds.
+// Counts how often each state occurred over all seeds.
 using States = std::map<std::string, int>;
 
-// Runs `before` on a fresh disk, cuts the power and counts what `after` sees.
+// For each seed, runs `before` on a new disk, cuts the power and records the result of `after`.
 States over_all_seeds(const std::function<void(SimDisk&)>& before, const std::function<std::string(SimDisk&)>& after) {
   States states;
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -62,7 +62,7 @@ std::set<std::string> names(const States& states) {
   return seen;
 }
 
-TEST(SimDiskCrash, WhatWasSyncedWithItsNameIsNeverLost) {
+TEST(SimDiskCrash, SyncedFileInSyncedDirectoryIsNeverLost) {
   const std::string text(3 * kPage + 17, 'x');
   const auto states = over_all_seeds([&](SimDisk& disk) { make_durable(disk, "/a", text); },
                                      [](SimDisk& disk) { return read_file(disk, "/a"); });
@@ -80,7 +80,7 @@ TEST(SimDiskCrash, ASyncedOverwriteOfManyPagesIsNeverLost) {
   EXPECT_EQ(names(states), (std::set<std::string>{text}));
 }
 
-TEST(SimDiskCrash, ASyncedFileWithoutASyncedNameMayVanishButIsNeverHalf) {
+TEST(SimDiskCrash, SyncedFileInUnsyncedDirectoryIsCompleteOrAbsent) {
   const auto states = over_all_seeds([](SimDisk& disk) { EXPECT_TRUE(make_file(disk, "/a", "text")->sync()); },
                                      [](SimDisk& disk) { return read_file(disk, "/a"); });
   EXPECT_EQ(names(states), (std::set<std::string>{"not_found", "text"}));
@@ -123,7 +123,7 @@ TEST(SimDiskCrash, PagesThatWereNotTouchedSinceTheSyncStay) {
   EXPECT_EQ(names(states), (std::set<std::string>{old_text, new_text}));
 }
 
-TEST(SimDiskCrash, AnUnsyncedRenameHappenedOrNotButNeverHalf) {
+TEST(SimDiskCrash, UnsyncedRenameIsAtomic) {
   const auto content = [](SimDisk& disk) { return read_file(disk, "/a") + "," + read_file(disk, "/b"); };
   const auto states = over_all_seeds(
       [](SimDisk& disk) {
@@ -160,7 +160,7 @@ TEST(SimDiskCrash, SyncingTheTargetDirectoryMakesARenameDurable) {
   EXPECT_EQ(names(states), (std::set<std::string>{"not_found,text"}));
 }
 
-TEST(SimDiskCrash, SyncingOneDirectoryKeepsNothingOfAnother) {
+TEST(SimDiskCrash, SyncingOneDirectoryDoesNotSyncAnother) {
   const auto states = over_all_seeds(
       [](SimDisk& disk) {
         EXPECT_TRUE(disk.make_directories("/one"));
@@ -173,7 +173,7 @@ TEST(SimDiskCrash, SyncingOneDirectoryKeepsNothingOfAnother) {
   EXPECT_EQ(names(states), (std::set<std::string>{"not_found,text", "text,text"}));
 }
 
-TEST(SimDiskCrash, ADirectoryKeepsABeginningOfItsHistory) {
+TEST(SimDiskCrash, DirectoryKeepsAPrefixOfItsChanges) {
   const auto states = over_all_seeds(
       [](SimDisk& disk) {
         for (const char* name : {"/a", "/b", "/c"}) make_file(disk, name, "");
@@ -207,7 +207,7 @@ TEST(SimDiskCrash, MadeDirectoriesAreDurable) {
   EXPECT_EQ(names(states), (std::set<std::string>{"there"}));
 }
 
-TEST(SimDiskCrash, AfterAFailedSyncALaterOneProvesNothing) {
+TEST(SimDiskCrash, SyncAfterAFailedSyncDoesNotMakeDataDurable) {
   const std::string text(2 * kPage, 'x');
   const auto states = over_all_seeds(
       [&](SimDisk& disk) {
@@ -217,14 +217,14 @@ TEST(SimDiskCrash, AfterAFailedSyncALaterOneProvesNothing) {
         const auto failed = file->sync();
         ASSERT_FALSE(failed);
         EXPECT_EQ(failed.error().code, ErrorCode::io);
-        EXPECT_TRUE(file->sync()) << "the trap: it says yes";
-        EXPECT_EQ(read_file(disk, "/a"), text) << "and reads agree, until the crash";
+        EXPECT_TRUE(file->sync()) << "the second sync reports success";
+        EXPECT_EQ(read_file(disk, "/a"), text) << "reads return the data until the crash";
       },
       [&](SimDisk& disk) { return read_file(disk, "/a") == text ? "whole" : "damaged"; });
   EXPECT_EQ(names(states), (std::set<std::string>{"damaged", "whole"}));
 }
 
-// But what is written once more and synced then is safe: also where the failed sync forgot the length.
+// This also holds if the failed sync lost the new file length.
 TEST(SimDiskCrash, AfterAFailedSyncBytesWrittenAgainAndSyncedAreDurable) {
   const std::string text(3 * kPage, 'x');
   const auto states = over_all_seeds(
@@ -240,7 +240,7 @@ TEST(SimDiskCrash, AfterAFailedSyncBytesWrittenAgainAndSyncedAreDurable) {
   EXPECT_EQ(names(states), (std::set<std::string>{"whole"}));
 }
 
-TEST(SimDiskCrash, OpenFilesAndLocksDieWithTheirLife) {
+TEST(SimDiskCrash, CrashInvalidatesOpenFilesAndLocks) {
   World world;
   SimDisk disk(world, "node");
   const auto file = make_file(disk, "/a", "text");
@@ -254,12 +254,12 @@ TEST(SimDiskCrash, OpenFilesAndLocksDieWithTheirLife) {
   EXPECT_EQ(file->truncate(0).error().code, ErrorCode::io);
   EXPECT_EQ(file->size().error().code, ErrorCode::io);
   const auto fresh = disk.lock("/");
-  EXPECT_TRUE(fresh) << "the new life takes the lock";
+  EXPECT_TRUE(fresh) << "the lock is free after the crash";
   lock.reset();
-  EXPECT_FALSE(disk.lock("/")) << "the dead lock's end does not free the new one";
+  EXPECT_FALSE(disk.lock("/")) << "destroying the old lock does not release the new one";
 }
 
-TEST(SimDiskCrash, WhileItIsOffEveryCallFails) {
+TEST(SimDiskCrash, EveryCallFailsWhileStopped) {
   World world;
   SimDisk disk(world, "node");
   make_durable(disk, "/a", "text");
@@ -270,7 +270,7 @@ TEST(SimDiskCrash, WhileItIsOffEveryCallFails) {
   EXPECT_EQ(read_file(disk, "/a"), "text");
 }
 
-TEST(SimDiskCrash, AKilledProcessLosesItsFilesButNoBytes) {
+TEST(SimDiskCrash, KillInvalidatesOpenFilesButKeepsUnsyncedData) {
   World world;
   SimDisk disk(world, "node");
   const auto file = make_file(disk, "/a", "unsynced");
@@ -280,7 +280,7 @@ TEST(SimDiskCrash, AKilledProcessLosesItsFilesButNoBytes) {
   EXPECT_FALSE(file->size());
 }
 
-TEST(SimDiskFaults, TheNthCallOfAKindFailsAndOnlyThat) {
+TEST(SimDiskFaults, OnlyTheNthCallOfAKindFails) {
   World world;
   SimDisk disk(world, "node");
   const auto file = make_file(disk, "/a", "text");
@@ -289,7 +289,7 @@ TEST(SimDiskFaults, TheNthCallOfAKindFailsAndOnlyThat) {
   EXPECT_TRUE(file->write(0, as_bytes("x")));
   EXPECT_FALSE(file->sync());
   EXPECT_TRUE(file->sync());
-  disk.fail({.nth = 2, .code = ErrorCode::out_of_space, .for_ever = true});
+  disk.fail({.nth = 2, .code = ErrorCode::out_of_space, .permanent = true});
   EXPECT_TRUE(file->size());
   EXPECT_EQ(file->size().error().code, ErrorCode::out_of_space);
   EXPECT_FALSE(disk.info("/a"));
@@ -298,7 +298,7 @@ TEST(SimDiskFaults, TheNthCallOfAKindFailsAndOnlyThat) {
   EXPECT_EQ(disk.calls(Call::sync), 3U);
 }
 
-TEST(SimDiskFaults, AFailedWriteLeavesAPart) {
+TEST(SimDiskFaults, FailedWriteWritesAPrefix) {
   std::set<std::size_t> sizes;
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
     World world({.seed = seed});
@@ -313,7 +313,7 @@ TEST(SimDiskFaults, AFailedWriteLeavesAPart) {
   EXPECT_GT(sizes.size(), 5U);
 }
 
-TEST(SimDiskFaults, AFullDiskRefusesGrowthAndNothingElse) {
+TEST(SimDiskFaults, FullDiskRejectsOnlyWritesThatNeedSpace) {
   World world;
   SimDisk disk(world, "node");
   disk.set_capacity(100);
@@ -323,7 +323,7 @@ TEST(SimDiskFaults, AFullDiskRefusesGrowthAndNothingElse) {
   ASSERT_FALSE(full);
   EXPECT_EQ(full.error().code, ErrorCode::out_of_space);
   EXPECT_EQ(file->truncate(101).error().code, ErrorCode::out_of_space);
-  EXPECT_TRUE(file->write(0, as_bytes(std::string(80, 'c')))) << "overwriting needs no room";
+  EXPECT_TRUE(file->write(0, as_bytes(std::string(80, 'c')))) << "overwriting needs no space";
   EXPECT_TRUE(file->truncate(10));
   EXPECT_TRUE(file->write(10, as_bytes(std::string(90, 'd'))));
   EXPECT_EQ(disk.space("/").value().available, 0U);
@@ -339,7 +339,7 @@ TEST(SimDiskFaults, AFlippedBitStaysFlipped) {
   EXPECT_EQ(read_file(disk, "/a"), "tdxt");
 }
 
-TEST(SimDiskFaults, WhatIsOnItIsSeenAlsoWhileTheMachineIsOff) {
+TEST(SimDiskFaults, HasWorksWhileStopped) {
   World world;
   SimDisk disk(world, "node");
   make_durable(disk, "/a", "text");
@@ -374,7 +374,7 @@ io::Task<void> stat_on_loop(SimDisk* disk) {
   co_return;
 }
 
-TEST(SimDiskFaults, ACallOnAnEventLoopIsFoundOut) {
+TEST(SimDiskFaults, CallOnAnEventLoopAborts) {
   World world;
   SimExecutor executor(world, "node");
   SimDisk disk(world, "node");
@@ -383,7 +383,7 @@ TEST(SimDiskFaults, ACallOnAnEventLoopIsFoundOut) {
   EXPECT_DEATH(run(world, executor, stat_on_loop(&disk)), "event loop");
 }
 
-TEST(SimDiskCrash, ADiskThatIsSetBackHasWhatWasDurableThen) {
+TEST(SimDiskCrash, RollBackRestoresThePersistedStateOfTheImage) {
   World world;
   SimDisk disk(world, "node");
   make_durable(disk, "/kept", "old");
@@ -392,7 +392,7 @@ TEST(SimDiskCrash, ADiskThatIsSetBackHasWhatWasDurableThen) {
   make_durable(disk, "/kept", "new");
   make_durable(disk, "/later", "text");
   disk.stop(Loss::nothing);
-  disk.set_back(std::move(image));
+  disk.roll_back(std::move(image));
   disk.start();
   EXPECT_EQ(read_file(disk, "/kept"), "old");
   EXPECT_EQ(read_file(disk, "/unsynced"), "not_found");
@@ -402,12 +402,12 @@ TEST(SimDiskCrash, ADiskThatIsSetBackHasWhatWasDurableThen) {
   EXPECT_EQ(read_file(disk, "/later"), "again");
 }
 
-TEST(SimDiskCrash, ADiskThatIsSetBackToNothingIsANewOne) {
+TEST(SimDiskCrash, RollBackWithoutAnImageEmptiesTheDisk) {
   World world;
   SimDisk disk(world, "node");
   make_durable(disk, "/file", "text");
   disk.stop(Loss::nothing);
-  disk.set_back(nullptr);
+  disk.roll_back(nullptr);
   disk.start();
   EXPECT_EQ(read_file(disk, "/file"), "not_found");
   EXPECT_EQ(disk.space("/").value().available, disk.space("/").value().total);

@@ -6,13 +6,13 @@
 namespace hansa::sim {
 namespace {
 
-// The first `count` bytes of a page, as far as both sides have them.
+// Persists the first `count` bytes of a page, limited to the shorter of the cached and the persisted length.
 void copy_page(SimInode& file, std::uint64_t page, std::uint64_t count) {
   const std::uint64_t from = page * kPage;
-  const std::uint64_t end = std::min({from + count, file.data.size(), file.platter.size()});
+  const std::uint64_t end = std::min({from + count, file.data.size(), file.persisted.size()});
   if (from >= end) return;
   const auto source = file.data.begin() + static_cast<std::ptrdiff_t>(from);
-  std::copy_n(source, end - from, file.platter.begin() + static_cast<std::ptrdiff_t>(from));
+  std::copy_n(source, end - from, file.persisted.begin() + static_cast<std::ptrdiff_t>(from));
 }
 
 void clean(SimInode& file) {
@@ -23,20 +23,20 @@ void clean(SimInode& file) {
 }  // namespace
 
 void write_back(SimInode& file) {
-  if (file.length_dirty) file.platter.resize(file.data.size());
+  if (file.length_dirty) file.persisted.resize(file.data.size());
   for (const std::uint64_t page : file.dirty) copy_page(file, page, kPage);
   clean(file);
 }
 
 void write_back_in_part(SimInode& file, SimRandom& random) {
   enum : std::uint8_t { lose_all, keep_all };
-  const auto mood = random.below(4);
-  if (mood == keep_all) return write_back(file);
-  if (mood == lose_all) return clean(file);
+  const auto loss_mode = random.below(4);
+  if (loss_mode == keep_all) return write_back(file);
+  if (loss_mode == lose_all) return clean(file);
   if (file.length_dirty) {
-    const auto [low, high] = std::minmax({file.platter.size(), file.data.size()});
+    const auto [low, high] = std::minmax({file.persisted.size(), file.data.size()});
     const std::array<std::uint64_t, 3> lengths{low, high, random.between(low, high)};
-    file.platter.resize(lengths[random.below(lengths.size())]);
+    file.persisted.resize(lengths[random.below(lengths.size())]);
   }
   for (const std::uint64_t page : file.dirty) {
     switch (random.below(3)) {
@@ -53,7 +53,7 @@ Result<void> SimFile::check_writable() const {
   return {};
 }
 
-std::uint64_t SimFile::room() const {
+std::uint64_t SimFile::free_space() const {
   if (!disk_.capacity_) return UINT64_MAX;
   const std::uint64_t used = disk_.tree_->used_bytes();
   return *disk_.capacity_ > used ? *disk_.capacity_ - used : 0;
@@ -72,14 +72,15 @@ void SimFile::put(std::uint64_t offset, ConstBytes data) {
   const std::uint64_t end = offset + data.size();
   set_length(std::max<std::uint64_t>(end, inode_->data.size()));
   std::ranges::copy(data, inode_->data.begin() + static_cast<std::ptrdiff_t>(offset));
-  // A failed sync may have forgotten the length; bytes written beyond it bring it back, as they get new blocks.
-  if (end > inode_->platter.size()) inode_->length_dirty = true;
+  // A failed sync may have lost the new length. Writing beyond the persisted length allocates blocks, which dirties it
+  // again.
+  if (end > inode_->persisted.size()) inode_->length_dirty = true;
   for (std::uint64_t page = offset / kPage; page * kPage < end; ++page) inode_->dirty.insert(page);
 }
 
 Result<std::size_t> SimFile::read(std::uint64_t offset, Bytes out) {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(life_, path_));
+  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
   HANSA_CHECK(disk_.begin(Call::read, path_));
   if (offset >= inode_->data.size()) return std::size_t{0};
   const std::size_t count = std::min<std::size_t>(out.size(), inode_->data.size() - offset);
@@ -89,7 +90,7 @@ Result<std::size_t> SimFile::read(std::uint64_t offset, Bytes out) {
 
 Result<void> SimFile::write(std::uint64_t offset, ConstBytes data) {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(life_, path_));
+  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
   HANSA_CHECK(check_writable());
   const auto begun = disk_.begin(Call::write, path_);
   if (!begun) {
@@ -98,9 +99,9 @@ Result<void> SimFile::write(std::uint64_t offset, ConstBytes data) {
   }
   const std::uint64_t size = inode_->data.size();
   const std::uint64_t end = offset + data.size();
-  const std::uint64_t growth = end > size && !data.empty() ? end - size : 0;
-  if (const std::uint64_t room_left = growth > 0 ? room() : 0; growth > room_left) {
-    const std::uint64_t last = size + room_left;
+  const std::uint64_t added_bytes = end > size && !data.empty() ? end - size : 0;
+  if (const std::uint64_t space_left = added_bytes > 0 ? free_space() : 0; added_bytes > space_left) {
+    const std::uint64_t last = size + space_left;
     if (last > offset) put(offset, data.first(last - offset));
     return errno_error(ENOSPC, "write " + path_);
   }
@@ -110,7 +111,7 @@ Result<void> SimFile::write(std::uint64_t offset, ConstBytes data) {
 
 Result<void> SimFile::sync() {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(life_, path_));
+  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
   const auto begun = disk_.begin(Call::sync, path_);
   if (begun) {
     write_back(*inode_);
@@ -122,10 +123,10 @@ Result<void> SimFile::sync() {
 
 Result<void> SimFile::truncate(std::uint64_t length) {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(life_, path_));
+  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
   HANSA_CHECK(check_writable());
   HANSA_CHECK(disk_.begin(Call::truncate, path_));
-  if (length > inode_->data.size() && length - inode_->data.size() > room()) {
+  if (length > inode_->data.size() && length - inode_->data.size() > free_space()) {
     return errno_error(ENOSPC, "truncate " + path_);
   }
   set_length(length);
@@ -134,25 +135,25 @@ Result<void> SimFile::truncate(std::uint64_t length) {
 
 Result<std::uint64_t> SimFile::size() {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(life_, path_));
+  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
   HANSA_CHECK(disk_.begin(Call::size, path_));
   return std::uint64_t{inode_->data.size()};
 }
 
 Result<std::uint64_t> SimFile::links() {
   const MutexLock lock(disk_.mutex_);
-  HANSA_CHECK(disk_.check_alive(life_, path_));
+  HANSA_CHECK(disk_.check_alive(incarnation_, path_));
   return inode_->links;
 }
 
 SimLock::~SimLock() {
   const MutexLock lock(disk_.mutex_);
-  if (life_ == disk_.life_) disk_.locked_.erase(directory_.get());
+  if (incarnation_ == disk_.incarnation_) disk_.locked_.erase(directory_.get());
 }
 
 bool SimLock::in_place() const {
   const MutexLock lock(disk_.mutex_);
-  if (life_ != disk_.life_) return true;  // a machine that is off tells nothing
+  if (incarnation_ != disk_.incarnation_) return true;  // The disk has stopped, so there is nothing to check.
   const auto found = disk_.tree_->find(path_, "stat");
   return found && *found == directory_;
 }

@@ -1,4 +1,4 @@
-// An open file and a held lock of a SimDisk. Both belong to one life of the disk and are dead after a crash.
+// The open files and directory locks of a SimDisk. Both become invalid when the disk stops.
 #pragma once
 
 #include <memory>
@@ -10,22 +10,26 @@
 
 namespace hansa::sim {
 
-// Writes the dirty pages of a file to the platter as a crash or a failed sync does: each whole, in part or not at all.
-// The file is clean afterwards.
+// Simulates a crash or a failed sync: persists each dirty page completely, partly or not at all, and marks the file
+// clean.
 void write_back_in_part(SimInode& file, SimRandom& random);
-// As a sync that succeeds.
+// Simulates a successful sync.
 void write_back(SimInode& file);
 
 class SimFile final : public io::File {
  public:
-  // The disk outlives its files.
+  // The disk must outlive its files.
   SimFile(SimDisk& disk, std::shared_ptr<SimInode> inode, std::string path, bool writable)
-      : disk_(disk), inode_(std::move(inode)), path_(std::move(path)), writable_(writable), life_(disk.life_) {}
+      : disk_(disk),
+        inode_(std::move(inode)),
+        path_(std::move(path)),
+        writable_(writable),
+        incarnation_(disk.incarnation_) {}
 
   Result<std::size_t> read(std::uint64_t offset, Bytes out) override;
   Result<void> write(std::uint64_t offset, ConstBytes data) override;
   Result<void> sync() override;
-  void start_writeback(std::uint64_t, std::uint64_t) override {}  // promises nothing, so it does nothing
+  void start_writeback(std::uint64_t, std::uint64_t) override {}  // Only a hint.
   Result<void> truncate(std::uint64_t length) override;
   Result<std::uint64_t> size() override;
   Result<std::uint64_t> links() override;
@@ -33,8 +37,8 @@ class SimFile final : public io::File {
 
  private:
   Result<void> check_writable() const;
-  // Bytes that may be added to all files together.
-  std::uint64_t room() const;
+  // Returns the free space of the disk in bytes.
+  std::uint64_t free_space() const;
   void set_length(std::uint64_t length);
   void put(std::uint64_t offset, ConstBytes data);
 
@@ -42,13 +46,13 @@ class SimFile final : public io::File {
   const std::shared_ptr<SimInode> inode_;
   const std::string path_;
   const bool writable_;
-  const std::uint64_t life_;
+  const std::uint64_t incarnation_;
 };
 
 class SimLock final : public io::DirectoryLock {
  public:
   SimLock(SimDisk& disk, std::shared_ptr<SimInode> directory, std::string path)
-      : disk_(disk), directory_(std::move(directory)), path_(std::move(path)), life_(disk.life_) {}
+      : disk_(disk), directory_(std::move(directory)), path_(std::move(path)), incarnation_(disk.incarnation_) {}
   ~SimLock() override;
   bool in_place() const override;
 
@@ -56,7 +60,7 @@ class SimLock final : public io::DirectoryLock {
   SimDisk& disk_;
   const std::shared_ptr<SimInode> directory_;
   const std::string path_;
-  const std::uint64_t life_;
+  const std::uint64_t incarnation_;
 };
 
 }  // namespace hansa::sim

@@ -11,9 +11,9 @@
 namespace hansa::sim {
 namespace {
 
-constexpr std::size_t kMaxName = 255;  // bytes, as on Linux
+constexpr std::size_t kMaxName = 255;  // Bytes, as on Linux.
 
-// Takes the first name off a path; empty: it has none.
+// Removes and returns the first component of a path. Returns an empty string if there is none.
 std::string_view take_name(std::string_view& path) {
   while (!path.empty()) {
     const std::string_view name = path.substr(0, path.find('/'));
@@ -23,7 +23,7 @@ std::string_view take_name(std::string_view& path) {
   return {};
 }
 
-bool has_too_long_a_name(std::string_view path) {
+bool has_overlong_name(std::string_view path) {
   while (path.size() > kMaxName) {
     if (take_name(path).size() > kMaxName) return true;
   }
@@ -38,8 +38,8 @@ void put(SimInode::Entries& entries, const SimNameChange::Step& step) {
   }
 }
 
-void apply_to_platter(const SimNameChange& change) {
-  for (const auto& step : change.steps) put(step.directory->platter_entries, step);
+void persist_change(const SimNameChange& change) {
+  for (const auto& step : change.steps) put(step.directory->persisted_entries, step);
 }
 
 bool touches(const SimNameChange& change, const std::set<const SimInode*>& directories) {
@@ -61,7 +61,7 @@ std::shared_ptr<SimInode> SimTree::Place::target() const {
 
 Result<SimTree::Place> SimTree::place(const std::string& path) const {
   HANSA_ASSERT(path.starts_with('/'), "paths are absolute");
-  if (has_too_long_a_name(path)) return errno_error(ENAMETOOLONG, "find " + path);
+  if (has_overlong_name(path)) return errno_error(ENAMETOOLONG, "find " + path);
   std::string_view rest = path;
   const std::shared_ptr<SimInode>* directory = &root;
   std::string_view name = take_name(rest);
@@ -92,7 +92,7 @@ void SimTree::change(SimNameChange change) {
 }
 
 void SimTree::sync_names(const SimInode& directory) {
-  // Backwards, so that whatever a change shares a directory with is seen to come before it.
+  // Scan backwards: a change depends on every earlier change with which it shares a directory.
   std::set<const SimInode*> directories{&directory};
   std::vector<std::list<SimNameChange>::iterator> durable;
   for (auto at = unsynced.end(); at != unsynced.begin();) {
@@ -102,21 +102,21 @@ void SimTree::sync_names(const SimInode& directory) {
     durable.push_back(at);
   }
   for (const auto at : std::views::reverse(durable)) {
-    apply_to_platter(*at);
+    persist_change(*at);
     unsynced.erase(at);
   }
 }
 
 void SimTree::lose_names(SimRandom& random) {
   enum : std::uint8_t { lose_all, keep_all };
-  const auto mood = random.below(4);
-  std::set<const SimInode*> cut;  // directories whose history ends here
+  const auto loss_mode = random.below(4);
+  std::set<const SimInode*> cut;  // Directories that lose all later changes.
   for (const auto& change : unsynced) {
-    const bool lost = mood == lose_all || (mood != keep_all && random.one_in(4));
+    const bool lost = loss_mode == lose_all || (loss_mode != keep_all && random.one_in(4));
     if (lost || touches(change, cut)) {
       add_directories(change, cut);
     } else {
-      apply_to_platter(change);
+      persist_change(change);
     }
   }
   unsynced.clear();
@@ -125,7 +125,7 @@ void SimTree::lose_names(SimRandom& random) {
     ++inode.links;
     if (!done.insert(&inode).second) return;
     inode.links = 1;
-    inode.entries = inode.platter_entries;
+    inode.entries = inode.persisted_entries;
     for (const auto& [name, child] : inode.entries) restore(*child);
   };
   restore(*root);
@@ -143,27 +143,27 @@ std::vector<std::shared_ptr<SimInode>> SimTree::all() const {
   return found;
 }
 
-std::unique_ptr<SimTree> SimTree::copy_of_platter() const {
+std::unique_ptr<SimTree> SimTree::copy_of_persisted() const {
   auto copy = std::make_unique<SimTree>();
   std::map<const SimInode*, std::shared_ptr<SimInode>> copies{{root.get(), copy->root}};
-  const std::function<void(const SimInode&, SimInode&)> fill = [&](const SimInode& from, SimInode& to) {
-    to.data = to.platter = from.platter;
-    for (const auto& [name, child] : from.platter_entries) {
+  const std::function<void(const SimInode&, SimInode&)> copy_children = [&](const SimInode& from, SimInode& to) {
+    to.data = to.persisted = from.persisted;
+    for (const auto& [name, child] : from.persisted_entries) {
       auto& made = copies[child.get()];
       const bool first = made == nullptr;
       if (first) made = std::make_shared<SimInode>(child->directory);
       ++made->links;
-      to.entries[name] = to.platter_entries[name] = made;
-      if (first) fill(*child, *made);
+      to.entries[name] = to.persisted_entries[name] = made;
+      if (first) copy_children(*child, *made);
     }
   };
-  fill(*root, *copy->root);
+  copy_children(*root, *copy->root);
   return copy;
 }
 
 std::uint64_t SimTree::used_bytes() const {
   std::uint64_t sum = 0;
-  std::set<const SimInode*> linked;  // files of several names
+  std::set<const SimInode*> linked;  // Files with several links are counted once.
   const auto add = [&](const auto& self, const SimInode& inode) -> void {
     if (!inode.directory && inode.links > 1 && !linked.insert(&inode).second) return;
     sum += inode.data.size();
@@ -178,8 +178,8 @@ std::size_t SimTree::memory() const {
   std::set<const SimInode*> seen;
   std::function<void(const SimInode&)> add = [&](const SimInode& inode) {
     if (!seen.insert(&inode).second) return;
-    sum += inode.data.capacity() + inode.platter.capacity();
-    for (const auto* entries : {&inode.entries, &inode.platter_entries}) {
+    sum += inode.data.capacity() + inode.persisted.capacity();
+    for (const auto* entries : {&inode.entries, &inode.persisted_entries}) {
       for (const auto& [name, child] : *entries) add(*child);
     }
   };

@@ -1,5 +1,5 @@
-// The names and bytes of a SimDisk, twice: as everybody sees them and as they are on the platter, with the changes in
-// between. No faults, no locks: that is disk.cc.
+// The directory tree of a SimDisk in two versions, the visible one and the persisted one, with the changes between
+// them. Fault injection and locking are in disk.cc.
 #pragma once
 
 #include <cstddef>
@@ -24,21 +24,21 @@ struct SimInode {
 
   explicit SimInode(bool is_directory) : directory(is_directory) {}
   const bool directory;
-  Entries entries;          // directory: as seen
-  Entries platter_entries;  // directory: as synced
+  Entries entries;            // The visible entries of a directory.
+  Entries persisted_entries;  // The synced entries of a directory.
   std::vector<std::byte> data;
-  std::vector<std::byte> platter;
-  std::set<std::uint64_t> dirty;  // numbers of the pages written since the last sync
+  std::vector<std::byte> persisted;
+  std::set<std::uint64_t> dirty;  // Pages written since the last sync.
   bool length_dirty = false;
-  std::uint64_t links = 0;  // names as seen
+  std::uint64_t links = 0;  // The number of visible names.
 };
 
-// A change of names that happens whole or not at all.
+// An atomic change of directory entries.
 struct SimNameChange {
   struct Step {
     std::shared_ptr<SimInode> directory;
     std::string name;
-    std::shared_ptr<SimInode> target;  // null: the name goes
+    std::shared_ptr<SimInode> target;  // Null removes the name.
   };
   std::vector<Step> steps;
 };
@@ -46,29 +46,30 @@ struct SimNameChange {
 struct SimTree {
   SimTree() : root(std::make_shared<SimInode>(true)) {}
 
-  // The directory that holds the last name of a path, and that name. not_found if a parent is missing.
+  // The parent directory and the last component of a path. place() fails with not_found if a parent is missing.
   struct Place {
     std::shared_ptr<SimInode> directory;
-    std::string name;  // empty: the root itself
+    std::string name;  // Empty for the root.
     std::shared_ptr<SimInode> target() const;
   };
   Result<Place> place(const std::string& path) const;
-  // What the path names; not_found.
+  // Returns the inode at `path`, or fails with not_found. `what` names the operation in the error.
   Result<std::shared_ptr<SimInode>> find(const std::string& path, const char* what) const;
 
-  // Does it as seen and remembers it as unsynced.
+  // Applies the change to the visible tree and records it as unsynced.
   void change(SimNameChange change);
-  // Makes the changes of one directory durable, and what they depend on.
+  // Persists the changes of one directory and the changes that they depend on.
   void sync_names(const SimInode& directory);
-  // Drops unsynced changes: each directory keeps a beginning of its history. Seen is then what is on the platter.
+  // Simulates a crash: each directory keeps a prefix of its unsynced changes, and the visible tree is reset to the
+  // result.
   void lose_names(SimRandom& random);
-  // Every inode reachable as seen, each once, in the order of their first paths.
+  // Returns each visible inode once, in depth-first order.
   std::vector<std::shared_ptr<SimInode>> all() const;
   std::uint64_t used_bytes() const;
-  // Bytes of this process that the files' contents take.
+  // Returns the heap bytes used by file contents.
   std::size_t memory() const;
-  // What is on the platter, as a tree of its own.
-  std::unique_ptr<SimTree> copy_of_platter() const;
+  // Returns a deep copy of the persisted tree.
+  std::unique_ptr<SimTree> copy_of_persisted() const;
 
   const std::shared_ptr<SimInode> root;
   std::list<SimNameChange> unsynced;

@@ -1,4 +1,4 @@
-// Calls, transactions and leases; the streams of watches are in etcd_streams.cc.
+// Calls, transactions and leases. Watch streams are in etcd_streams.cc.
 #include "sim/ports/etcd_model.h"
 
 #include <algorithm>
@@ -17,14 +17,14 @@ using meta::etcd::TxnRequest;
 
 namespace {
 
-constexpr std::uint64_t expiry_check_ms = 500;  // etcd looks for leases that are over this often
+constexpr std::uint64_t expiry_check_ms = 500;  // etcd checks for expired leases at this interval.
 constexpr std::uint64_t thousand = 1000;
 
 Error no_answer(const std::string& endpoint) {
   return make_error(ErrorCode::ambiguous, endpoint + " did not answer");
 }
 
-// Keys of a transaction are written once.
+// etcd rejects a transaction that writes a key twice.
 bool writes_twice(const std::vector<TxnOperation>& operations) {
   std::set<std::string_view> keys;
   const auto again = [&keys](const TxnOperation& one) {
@@ -37,39 +37,39 @@ bool writes_twice(const std::vector<TxnOperation>& operations) {
 
 class EtcdModel::ModelChannel final : public meta::etcd::Channel {
  public:
-  ModelChannel(EtcdModel& etcd, Way way) : etcd_(etcd), way_(std::move(way)) {}
+  ModelChannel(EtcdModel& etcd, Route route) : etcd_(etcd), route_(std::move(route)) {}
 
   io::Task<Result<RangeReply>> range(RangeRequest request, io::Duration deadline) override {
-    return etcd_.ask<RangeReply>(way_, deadline,
-                                 [etcd = &etcd_, request = std::move(request), endpoint = way_.endpoint] {
-                                   return etcd->range(request, endpoint);
-                                 });
+    return etcd_.call<RangeReply>(route_, deadline,
+                                  [etcd = &etcd_, request = std::move(request), endpoint = route_.endpoint] {
+                                    return etcd->range(request, endpoint);
+                                  });
   }
   io::Task<Result<TxnReply>> txn(TxnRequest request, io::Duration deadline) override {
     const TxnFate fate = etcd_.draw_fate();
-    return etcd_.ask<TxnReply>(
-        way_, deadline, [etcd = &etcd_, request = std::move(request)] { return etcd->carry_out(request); }, fate);
+    return etcd_.call<TxnReply>(
+        route_, deadline, [etcd = &etcd_, request = std::move(request)] { return etcd->apply_txn(request); }, fate);
   }
   io::Task<Result<std::unique_ptr<meta::etcd::Watch>>> watch(std::string key, std::string end, Revision from) override {
-    HANSA_CO_CHECK(co_await etcd_.ask<bool>(way_, open_deadline, [] { return Result<bool>(true); }));
-    co_return etcd_.open_stream(way_, std::move(key), std::move(end), from);
+    HANSA_CO_CHECK(co_await etcd_.call<bool>(route_, open_deadline, [] { return Result<bool>(true); }));
+    co_return etcd_.open_stream(route_, std::move(key), std::move(end), from);
   }
   io::Task<Result<LeaseId>> lease_grant(io::Duration ttl, io::Duration deadline) override {
-    return etcd_.ask<LeaseId>(way_, deadline, [etcd = &etcd_, ttl] { return etcd->grant(ttl); });
+    return etcd_.call<LeaseId>(route_, deadline, [etcd = &etcd_, ttl] { return etcd->grant(ttl); });
   }
   io::Task<Result<io::Duration>> lease_keep_alive(LeaseId lease, io::Duration deadline) override {
-    return etcd_.ask<io::Duration>(way_, deadline, [etcd = &etcd_, lease] { return etcd->keep_alive(lease); });
+    return etcd_.call<io::Duration>(route_, deadline, [etcd = &etcd_, lease] { return etcd->keep_alive(lease); });
   }
   io::Task<Result<void>> lease_revoke(LeaseId lease, io::Duration deadline) override {
     const auto revoke = [etcd = &etcd_, lease] {
       etcd->end_lease(lease);
       return Result<bool>(true);
     };
-    HANSA_CO_CHECK(co_await etcd_.ask<bool>(way_, deadline, revoke));
+    HANSA_CO_CHECK(co_await etcd_.call<bool>(route_, deadline, revoke));
     co_return Result<void>{};
   }
   io::Task<Result<meta::etcd::StatusReply>> status(io::Duration deadline) override {
-    const auto look = [etcd = &etcd_, endpoint = way_.endpoint] {
+    const auto read_status = [etcd = &etcd_, endpoint = route_.endpoint] {
       meta::etcd::StatusReply reply;
       reply.header = etcd->header();
       reply.version = etcd->version_at(endpoint);
@@ -77,36 +77,36 @@ class EtcdModel::ModelChannel final : public meta::etcd::Channel {
       reply.db_size = etcd->db_size;
       return Result<meta::etcd::StatusReply>(std::move(reply));
     };
-    return etcd_.ask<meta::etcd::StatusReply>(way_, deadline, look);
+    return etcd_.call<meta::etcd::StatusReply>(route_, deadline, read_status);
   }
 
  private:
   static constexpr io::Duration open_deadline = std::chrono::seconds(2);
   EtcdModel& etcd_;
-  const Way way_;
+  const Route route_;
 };
 
-EtcdWarts draw_warts(SimRandom& random) {
-  const auto chance = [&random](unsigned most) {
-    return static_cast<unsigned>(random.one_in(3) ? random.below(most) : 0);
+EtcdFaults draw_etcd_faults(SimRandom& random) {
+  const auto chance = [&random](unsigned upper) {
+    return static_cast<unsigned>(random.one_in(3) ? random.below(upper) : 0);
   };
-  EtcdWarts warts;
-  warts.refused = chance(50);
-  warts.slow = chance(20);
-  warts.unknown_applied = chance(120);
-  warts.unknown_late = chance(120);
-  warts.unknown_lost = chance(120);
-  warts.stale = chance(300);
-  warts.lost_event = chance(40);
-  warts.lost_revision = chance(40);
-  warts.lost_end = chance(200);
-  warts.repeated = chance(200);
-  warts.early_progress = chance(200);
-  warts.fragments = chance(300);
-  warts.broken = chance(40);
-  warts.lease_early = chance(100);
-  warts.lease_late = chance(100);
-  return warts;
+  EtcdFaults faults;
+  faults.refused = chance(50);
+  faults.slow = chance(20);
+  faults.unknown_applied = chance(120);
+  faults.unknown_late = chance(120);
+  faults.unknown_lost = chance(120);
+  faults.stale = chance(300);
+  faults.lost_event = chance(40);
+  faults.lost_revision = chance(40);
+  faults.lost_lease_expiry = chance(200);
+  faults.repeated = chance(200);
+  faults.early_progress = chance(200);
+  faults.fragments = chance(300);
+  faults.broken = chance(40);
+  faults.lease_early = chance(100);
+  faults.lease_late = chance(100);
+  return faults;
 }
 
 EtcdModel::EtcdModel(World& world, std::string_view name)
@@ -117,39 +117,39 @@ EtcdModel::~EtcdModel() = default;
 meta::etcd::ChannelFactory EtcdModel::channels(std::string client) {
   return [this, client = std::move(client)](
              const meta::etcd::ChannelSettings& settings) -> Result<std::shared_ptr<meta::etcd::Channel>> {
-    return std::make_shared<ModelChannel>(*this, Way{.client = client, .endpoint = settings.endpoint});
+    return std::make_shared<ModelChannel>(*this, Route{.client = client, .endpoint = settings.endpoint});
   };
 }
 
-// ---- the way there and back -------------------------------------------------------------------------------------
+// ---- request delivery -------------------------------------------------------------------------------------------
 
 io::Duration EtcdModel::draw_delay() {
-  const io::Duration most = draw(warts_.slow) ? std::max(warts_.most_slow, warts_.least_delay) : warts_.most_delay;
-  const auto least = static_cast<std::uint64_t>(warts_.least_delay.count());
-  return io::Duration(random_.between(least, static_cast<std::uint64_t>(most.count())));
+  const io::Duration upper = draw(faults_.slow) ? std::max(faults_.max_slow, faults_.min_delay) : faults_.max_delay;
+  const auto lower = static_cast<std::uint64_t>(faults_.min_delay.count());
+  return io::Duration(random_.between(lower, static_cast<std::uint64_t>(upper.count())));
 }
 
 TxnFate EtcdModel::draw_fate() {
   if (next_txn_ != TxnFate::normal) return std::exchange(next_txn_, TxnFate::normal);
-  if (draw(warts_.unknown_applied)) return TxnFate::unknown_applied;
-  if (draw(warts_.unknown_late)) return TxnFate::unknown_late;
-  return draw(warts_.unknown_lost) ? TxnFate::unknown_lost : TxnFate::normal;
+  if (draw(faults_.unknown_applied)) return TxnFate::unknown_applied;
+  if (draw(faults_.unknown_late)) return TxnFate::unknown_late;
+  return draw(faults_.unknown_lost) ? TxnFate::unknown_lost : TxnFate::normal;
 }
 
-void EtcdModel::travel(const Way& way, std::function<void()> refuse, std::function<void()> arrive) {
-  if (is_away(way) || draw(warts_.refused)) {
+void EtcdModel::send_request(const Route& route, std::function<void()> refuse, std::function<void()> arrive) {
+  if (is_down(route) || draw(faults_.refused)) {
     executor_.start_timer(draw_delay(), std::move(refuse));
     return;
   }
-  if (is_cut(way)) {
-    // A connection that stood swallows the call; a new one is not to be had.
+  if (is_cut(route)) {
+    // An established connection drops the call silently, whereas a new connection is refused.
     if (random_.one_in(2)) executor_.start_timer(draw_delay(), std::move(refuse));
     return;
   }
-  executor_.start_timer(draw_delay(), [this, way, arrive = std::move(arrive)]() mutable {
-    if (is_cut(way)) return;
-    if (paused_.contains(way.endpoint)) {
-      held_.emplace_back(way.endpoint, std::move(arrive));
+  executor_.start_timer(draw_delay(), [this, route, arrive = std::move(arrive)]() mutable {
+    if (is_cut(route)) return;
+    if (paused_.contains(route.endpoint)) {
+      held_.emplace_back(route.endpoint, std::move(arrive));
     } else {
       arrive();
     }
@@ -157,15 +157,16 @@ void EtcdModel::travel(const Way& way, std::function<void()> refuse, std::functi
 }
 
 template <class T>
-io::Task<Result<T>> EtcdModel::ask(Way way, io::Duration deadline, std::function<Result<T>()> serve, TxnFate fate) {
+io::Task<Result<T>> EtcdModel::call(Route route, io::Duration deadline, std::function<Result<T>()> serve,
+                                    TxnFate fate) {
   using Done = io::Completion<Result<T>>;
   io::TimerId timer = 0;
   auto wait = io::wait_for<Result<T>>([&](Done done) -> io::Work {
-    timer = executor_.start_timer(deadline, [done, way] { done.complete(no_answer(way.endpoint)); });
-    const auto refuse = [done, way] {
-      done.complete(make_error(ErrorCode::unavailable, way.endpoint + " refuses connections"));
+    timer = executor_.start_timer(deadline, [done, route] { done.complete(no_answer(route.endpoint)); });
+    const auto refuse = [done, route] {
+      done.complete(make_error(ErrorCode::unavailable, route.endpoint + " refuses connections"));
     };
-    travel(way, refuse, [this, done, way, serve, fate] { arrived<T>(way, done, serve, fate); });
+    send_request(route, refuse, [this, done, route, serve, fate] { arrived<T>(route, done, serve, fate); });
     return [done] { done.complete(make_error(ErrorCode::cancelled, "the call was cancelled")); };
   });
   auto reply = co_await wait;
@@ -174,46 +175,46 @@ io::Task<Result<T>> EtcdModel::ask(Way way, io::Duration deadline, std::function
 }
 
 template <class T>
-void EtcdModel::arrived(const Way& way, const io::Completion<Result<T>>& done, const std::function<Result<T>()>& serve,
-                        TxnFate fate) {
-  if (is_away(way) || fate == TxnFate::unknown_lost) {
-    done.complete(no_answer(way.endpoint));
+void EtcdModel::arrived(const Route& route, const io::Completion<Result<T>>& done,
+                        const std::function<Result<T>()>& serve, TxnFate fate) {
+  if (is_down(route) || fate == TxnFate::unknown_lost) {
+    done.complete(no_answer(route.endpoint));
     return;
   }
   if (fate == TxnFate::unknown_late) {
-    const auto most = static_cast<std::uint64_t>(warts_.most_late.count());
-    executor_.start_timer(io::Duration(random_.between(1, most)), [this, serve, at = generation_] {
-      if (at == generation_) static_cast<void>(serve());  // nobody hears the answer
+    const auto upper = static_cast<std::uint64_t>(faults_.max_late.count());
+    executor_.start_timer(io::Duration(random_.between(1, upper)), [this, serve, at = generation_] {
+      if (at == generation_) static_cast<void>(serve());  // The caller has already received an error.
     });
-    done.complete(no_answer(way.endpoint));
+    done.complete(no_answer(route.endpoint));
     return;
   }
   auto reply = serve();
   if (fate == TxnFate::unknown_applied) {
-    done.complete(no_answer(way.endpoint));
+    done.complete(no_answer(route.endpoint));
     return;
   }
-  executor_.start_timer(draw_delay(), [this, way, done, reply = std::move(reply)] {
-    if (is_cut(way)) return;
-    done.complete(is_away(way) ? Result<T>(no_answer(way.endpoint)) : reply);
+  executor_.start_timer(draw_delay(), [this, route, done, reply = std::move(reply)] {
+    if (is_cut(route)) return;
+    done.complete(is_down(route) ? Result<T>(no_answer(route.endpoint)) : reply);
   });
 }
 
 void EtcdModel::set_available(bool available) {
   if (std::exchange(available_, available) == available) return;
   if (!available) {
-    check_ways();
+    check_routes();
     return;
   }
-  // A new leader gives every lease its whole time again.
+  // A new leader restarts the TTL of every lease.
   std::vector<LeaseId> again;
   for (const auto& [id, lease] : leases_) again.push_back(id);
-  for (const auto id : again) arm(id);
+  for (const auto id : again) restart_lease_timer(id);
 }
 
-void EtcdModel::set_away(std::set<std::string> endpoints) {
-  away_ = std::move(endpoints);
-  check_ways();
+void EtcdModel::set_down_endpoints(std::set<std::string> endpoints) {
+  down_endpoints_ = std::move(endpoints);
+  check_routes();
 }
 
 void EtcdModel::resume(const std::string& endpoint) {
@@ -230,18 +231,18 @@ void EtcdModel::resume(const std::string& endpoint) {
 
 void EtcdModel::cut(const std::string& client, const std::string& endpoint) {
   cuts_.emplace(client, endpoint);
-  check_ways();
+  check_routes();
 }
 
 void EtcdModel::heal() {
   set_available(true);
-  away_.clear();
+  down_endpoints_.clear();
   cuts_.clear();
   while (!paused_.empty()) resume(std::string(*paused_.begin()));
   wake_streams();
 }
 
-// ---- what it holds ----------------------------------------------------------------------------------------------
+// ---- stored state -----------------------------------------------------------------------------------------------
 
 EtcdBackup EtcdModel::save() const {
   EtcdBackup backup{.state = state_, .leases = {}};
@@ -255,7 +256,7 @@ void EtcdModel::restore(const EtcdBackup& backup) {
   leases_.clear();
   for (const auto& [id, lease] : backup.leases) {
     leases_[id] = {.ttl = lease.ttl, .keys = lease.keys};
-    arm(id);
+    restart_lease_timer(id);
   }
   ++generation_;
   break_watches();
@@ -287,9 +288,9 @@ Result<RangeReply> EtcdModel::range(const RangeRequest& request, const std::stri
       request.serializable || !meta::etcd::reads_are_linearizable(meta::etcd::parse_version(version_at(endpoint)));
   if (request.key.ends_with(meta::head_key) && request.end.empty()) ++head_reads_;
   meta::etcd::Header shown = header();
-  if (may_be_stale && draw(warts_.stale)) {
+  if (may_be_stale && draw(faults_.stale)) {
     shown.revision -=
-        std::min(random_.between(1, warts_.most_stale), shown.revision - std::max<Revision>(state_.compacted, 1));
+        std::min(random_.between(1, faults_.max_stale), shown.revision - std::max<Revision>(state_.compacted, 1));
   }
   if (request.revision > shown.revision) return make_error(ErrorCode::unavailable, "that revision is yet to come");
   if (request.revision != 0 && request.revision < state_.compacted) {
@@ -300,7 +301,7 @@ Result<RangeReply> EtcdModel::range(const RangeRequest& request, const std::stri
   return reply;
 }
 
-Result<TxnReply> EtcdModel::carry_out(const TxnRequest& request) {
+Result<TxnReply> EtcdModel::apply_txn(const TxnRequest& request) {
   TxnReply reply;
   if (writes_twice(request.success) || writes_twice(request.failure)) {
     return make_error(ErrorCode::invalid, "duplicate key given in txn request");
@@ -339,27 +340,27 @@ Result<TxnReply> EtcdModel::carry_out(const TxnRequest& request) {
 Result<LeaseId> EtcdModel::grant(io::Duration ttl) {
   if (no_space) return make_error(ErrorCode::out_of_space, "mvcc: database space exceeded");
   leases_[++last_lease_].ttl = ttl;
-  arm(last_lease_);
+  restart_lease_timer(last_lease_);
   return last_lease_;
 }
 
 Result<io::Duration> EtcdModel::keep_alive(LeaseId lease) {
   const auto known = leases_.find(lease);
   if (known == leases_.end()) return make_error(ErrorCode::not_found, "no such lease");
-  arm(lease);
+  restart_lease_timer(lease);
   return known->second.ttl;
 }
 
-void EtcdModel::arm(LeaseId id) {
-  Granted& lease = leases_.at(id);
+void EtcdModel::restart_lease_timer(LeaseId id) {
+  GrantedLease& lease = leases_.at(id);
   executor_.cancel_timer(lease.timer);
-  io::Duration life = lease.ttl + std::chrono::milliseconds(random_.below(expiry_check_ms));
-  if (draw(warts_.lease_early)) {
-    life = lease.ttl * random_.between(thousand / 5, thousand) / thousand;
-  } else if (draw(warts_.lease_late)) {
-    life = lease.ttl * random_.between(thousand, 3 * thousand) / thousand;
+  io::Duration lifetime = lease.ttl + std::chrono::milliseconds(random_.below(expiry_check_ms));
+  if (draw(faults_.lease_early)) {
+    lifetime = lease.ttl * random_.between(thousand / 5, thousand) / thousand;
+  } else if (draw(faults_.lease_late)) {
+    lifetime = lease.ttl * random_.between(thousand, 3 * thousand) / thousand;
   }
-  lease.timer = executor_.start_timer(life, [this, id] {
+  lease.timer = executor_.start_timer(lifetime, [this, id] {
     if (available_) end_lease(id);
   });
 }

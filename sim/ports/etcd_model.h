@@ -1,16 +1,18 @@
-// EtcdModel: the etcd of a simulated world, behind any number of endpoints, with the warts of real ones: those that the
-// design review lists (S1, H2, H3, H8, H15) and that etcd's own change log tells of. It speaks what the wire speaks
-// (meta/etcd/channel.h), so the whole of etcd::Store runs on it, and nodes with it.
+// EtcdModel simulates an etcd cluster with any number of endpoints, including the faults of real ones: those listed in
+// docs/design/hazards.md (H2, H3, H8, H15) and those in etcd's change log. It implements meta/etcd/channel.h, so the
+// real etcd store, and with it a whole node, runs on it unchanged.
 //
 //   EtcdModel etcd(world);
-//   Store::open(..., etcd.channels("node-1"), ...);    // a client by name, so that it alone can be cut off
-//   etcd.set_warts({.unknown_late = 20, .lost_event = 5});  // by chance, drawn from the world's seed
-//   etcd.next_txn(TxnFate::unknown_late);              // or one at a time
+//   Store::open(..., etcd.channels("node-1"), ...);          // a named client can be cut off individually
+//   etcd.set_faults({.unknown_late = 20, .lost_event = 5});  // random faults, derived from the world's seed
+//   etcd.next_txn(TxnFate::unknown_late);                    // one specific fault
 //   etcd.cut("node-1"); etcd.pause("one"); etcd.set_available(false); etcd.heal();
-//   etcd.restore(etcd.save()); etcd.lose_last(3);      // acknowledged commits vanish
+//   etcd.restore(etcd.save()); etcd.lose_last(3);            // acknowledged commits are lost
 //
-// It has an executor of its own: what reached it is carried out whether or not the caller still lives. Use from the
-// world's thread; it outlives its channels and watches.
+// The model has its own executor, so a request that has arrived is applied even if its caller has stopped. The model
+// must outlive its channels and watches.
+//
+// Thread safety: use it only from the world's thread.
 #pragma once
 
 #include <functional>
@@ -29,47 +31,49 @@
 
 namespace hansa::sim {
 
-// What becomes of a transaction. The caller of every one but `normal` is told `ambiguous`.
+// The outcome of a transaction. For all but `normal`, the caller gets ErrorCode::ambiguous.
 enum class TxnFate : std::uint8_t {
   normal,
-  unknown_applied,  // carried out now
-  unknown_late,     // carried out within most_late, on what it meets then
-  unknown_lost,     // never
+  unknown_applied,  // Applied immediately.
+  unknown_late,     // Evaluated after a delay of up to max_late, against the state at that time.
+  unknown_lost,     // Never applied.
 };
 
-// Chances are in thousandths.
-struct EtcdWarts {
-  // Of each call.
-  unsigned refused = 0;  // unavailable; nothing was proposed
-  unsigned slow = 0;     // its way there, or the answer's, takes up to most_slow (the caller may have given up by then)
-  io::Duration least_delay = std::chrono::microseconds(100);  // of each way, and of events
-  io::Duration most_delay = std::chrono::microseconds(500);
-  io::Duration most_slow = std::chrono::seconds(3);
-  // Of each transaction.
+// Fault probabilities, in thousandths.
+struct EtcdFaults {
+  // Per call.
+  unsigned refused = 0;  // The call fails with unavailable and has no effect.
+  unsigned slow = 0;     // The request or the response takes up to max_slow, which may exceed the deadline.
+  io::Duration min_delay = std::chrono::microseconds(100);  // Per direction, and per watch event.
+  io::Duration max_delay = std::chrono::microseconds(500);
+  io::Duration max_slow = std::chrono::seconds(3);
+  // Per transaction.
   unsigned unknown_applied = 0;
   unsigned unknown_late = 0;
   unsigned unknown_lost = 0;
-  io::Duration most_late = std::chrono::seconds(5);
-  // Of each read: it shows the past. Serializable ones everywhere, linearizable ones where reads can be stale (H2).
+  io::Duration max_late = std::chrono::seconds(5);
+  // Per read: it returns an older revision. Affects serializable reads, and linearizable reads in etcd versions that
+  // can serve them stale (H2).
   unsigned stale = 0;
-  std::uint64_t most_stale = 20;  // revisions
-  // Of each reply of a watch.
-  unsigned lost_event = 0;      // one event in it is missing on this stream, of a revision with a head, and no head
-  unsigned lost_revision = 0;   // all events of one revision with a head are
-  unsigned lost_end = 0;        // all events of a revision without one are: of a lease's end
-  unsigned repeated = 0;        // it begins with events that were sent before
-  unsigned early_progress = 0;  // an empty reply, ahead of it, whose revision is that of events yet to be sent
-  unsigned fragments = 0;       // it comes in parts
-  unsigned broken = 0;          // the stream breaks instead
-  // Of each grant and sign of life of a lease: it lives for a fifth of its time or more, or up to three times as long.
+  std::uint64_t max_stale = 20;  // Revisions.
+  // Per watch reply. A commit of Hansa writes the `head` key; a lease expiry does not.
+  unsigned lost_event = 0;         // One event of a commit, other than its head, is missing.
+  unsigned lost_revision = 0;      // All events of one commit are missing.
+  unsigned lost_lease_expiry = 0;  // All events of a revision without a head, such as a lease expiry, are missing.
+  unsigned repeated = 0;           // The reply starts with events that were already sent.
+  unsigned early_progress = 0;     // A progress notification precedes the events that it covers.
+  unsigned fragments = 0;          // The reply is split into fragments.
+  unsigned broken = 0;             // The stream breaks instead.
+  // Per lease grant or keep-alive: the lease expires early (after at least a fifth of its TTL) or late (within three
+  // TTLs).
   unsigned lease_early = 0;
   unsigned lease_late = 0;
 };
 
-// Some of all of them, as many as a cluster can live with.
-EtcdWarts draw_warts(SimRandom& random);
+// Returns a random mix of faults, at rates at which a cluster can still make progress.
+EtcdFaults draw_etcd_faults(SimRandom& random);
 
-// What `etcdctl snapshot` keeps: its leases too.
+// The content of an `etcdctl snapshot`, which includes leases.
 struct EtcdBackup {
   struct Lease {
     io::Duration ttl{};
@@ -88,95 +92,98 @@ class EtcdModel {
 
   meta::etcd::ChannelFactory channels(std::string client = "");
 
-  void set_warts(EtcdWarts warts) { warts_ = warts; }
+  void set_faults(EtcdFaults faults) { faults_ = faults; }
   void next_txn(TxnFate fate) { next_txn_ = fate; }
 
-  // ---- who reaches it ---------------------------------------------------------------------------------------------
+  // ---- connectivity ---------------------------------------------------------------------------------------------
 
-  // Without a quorum, or none of it there: every call is refused, streams break, leases stand still.
+  // Simulates the loss or the return of the quorum. Without one, calls are refused, streams break and leases do not
+  // expire.
   void set_available(bool available);
-  // These endpoints refuse connections.
-  void set_away(std::set<std::string> endpoints);
-  // It takes calls and answers none (SIGSTOP); once it goes on, it carries out what it was given.
+  // Makes these endpoints refuse connections.
+  void set_down_endpoints(std::set<std::string> endpoints);
+  // Simulates SIGSTOP: the endpoint accepts calls but processes them only after resume().
   void pause(const std::string& endpoint) { paused_.insert(endpoint); }
   void resume(const std::string& endpoint);
-  // Nothing passes between this client and any endpoint (or this one): calls end at their deadline as ambiguous, or
-  // are refused; its streams break after break_after.
+  // Partitions a client from one endpoint, or from all if `endpoint` is empty. Its calls are refused or fail as
+  // ambiguous at their deadline, and its streams break after break_after.
   void cut(const std::string& client, const std::string& endpoint = "");
-  // Ends all of the above.
+  // Undoes all of the above.
   void heal();
   static constexpr io::Duration break_after = std::chrono::seconds(2);
 
-  // ---- what it holds ----------------------------------------------------------------------------------------------
+  // ---- stored state ---------------------------------------------------------------------------------------------
 
   const EtcdState& state() const { return state_; }
   EtcdBackup save() const;
-  // As a restored snapshot: the same cluster, its streams broken, late proposals gone, leases with their whole time.
+  // Restores a snapshot into the same cluster. Breaks all streams, drops delayed transactions and restarts each lease's
+  // TTL.
   void restore(const EtcdBackup& backup);
-  // A voter forgot, and with it a quorum was had (H3): the last revisions vanish, acknowledged or not.
+  // Discards the last revisions even if they were acknowledged, as when a voter that lost its data forms a quorum (H3).
   void lose_last(std::uint64_t revisions);
   void compact(meta::Revision revision) { state_.compact(revision); }
-  // Somebody's write, without head.
+  // Writes a key without updating `head`, as another application would.
   void put_foreign(const std::string& key, const std::string& value);
   void expire(meta::LeaseId lease) { end_lease(lease); }
 
-  // ---- its streams ------------------------------------------------------------------------------------------------
+  // ---- watch streams --------------------------------------------------------------------------------------------
 
   void break_watches();
-  void lose(meta::Revision revision) { lost_.insert(revision); }  // the first stream that reaches it does not tell
-  void repeat_all() { repeat_all_ = true; }                       // the next reply begins with all that was
+  // The first stream that reaches this revision skips it.
+  void lose(meta::Revision revision) { lost_.insert(revision); }
+  void repeat_all() { repeat_all_ = true; }  // The next reply starts with events that were already sent.
 
-  // What it says of itself.
+  // Values reported by the status call.
   std::string version = "3.6.9";
-  std::map<std::string, std::string> versions;  // of endpoints that say another
+  std::map<std::string, std::string> versions;  // Overrides `version` for single endpoints.
   std::uint64_t db_size = 0;
-  bool no_space = false;  // the NOSPACE alarm
-  // Linearizable reads of a key "head" so far.
+  bool no_space = false;  // The NOSPACE alarm.
+  // Returns the number of range reads of the `head` key so far.
   std::uint64_t head_reads() const { return head_reads_; }
 
  private:
   class ModelChannel;
   class ModelWatch;
-  struct Granted {
+  struct GrantedLease {
     io::Duration ttl{};
     io::TimerId timer = 0;
-    bool overdue = false;  // its time ended while there was no quorum to say so
+    bool overdue = false;  // The lease expired while there was no quorum.
     std::set<std::string> keys;
   };
   struct Stream;
-  struct Way {
+  struct Route {
     std::string client;
     std::string endpoint;
   };
 
   const std::string& version_at(const std::string& endpoint) const;
-  bool is_away(const Way& way) const { return !available_ || away_.contains(way.endpoint); }
-  bool is_cut(const Way& way) const {
-    return cuts_.contains({way.client, ""}) || cuts_.contains({way.client, way.endpoint});
+  bool is_down(const Route& route) const { return !available_ || down_endpoints_.contains(route.endpoint); }
+  bool is_cut(const Route& route) const {
+    return cuts_.contains({route.client, ""}) || cuts_.contains({route.client, route.endpoint});
   }
   bool draw(unsigned per_mille) { return per_mille != 0 && random_.below(1000) < per_mille; }
   io::Duration draw_delay();
   TxnFate draw_fate();
 
-  // A request on its way; it never arrives where the way is cut.
-  void travel(const Way& way, std::function<void()> refuse, std::function<void()> arrive);
+  // Schedules `refuse` or `arrive` after a random delay. On a cut route, possibly neither runs.
+  void send_request(const Route& route, std::function<void()> refuse, std::function<void()> arrive);
   template <class T>
-  io::Task<Result<T>> ask(Way way, io::Duration deadline, std::function<Result<T>()> serve,
-                          TxnFate fate = TxnFate::normal);
+  io::Task<Result<T>> call(Route route, io::Duration deadline, std::function<Result<T>()> serve,
+                           TxnFate fate = TxnFate::normal);
   template <class T>
-  void arrived(const Way& way, const io::Completion<Result<T>>& done, const std::function<Result<T>()>& serve,
+  void arrived(const Route& route, const io::Completion<Result<T>>& done, const std::function<Result<T>()>& serve,
                TxnFate fate);
 
   meta::etcd::Header header() const;
   Result<meta::etcd::RangeReply> range(const meta::etcd::RangeRequest& request, const std::string& endpoint);
-  Result<meta::etcd::TxnReply> carry_out(const meta::etcd::TxnRequest& request);
+  Result<meta::etcd::TxnReply> apply_txn(const meta::etcd::TxnRequest& request);
   Result<meta::LeaseId> grant(io::Duration ttl);
   Result<io::Duration> keep_alive(meta::LeaseId lease);
-  void arm(meta::LeaseId lease);
+  void restart_lease_timer(meta::LeaseId lease);
   void end_lease(meta::LeaseId lease);
 
-  // The streams of watches (etcd_streams.cc).
-  std::unique_ptr<meta::etcd::Watch> open_stream(Way way, std::string key, std::string end, meta::Revision from);
+  // Watch streams (etcd_streams.cc).
+  std::unique_ptr<meta::etcd::Watch> open_stream(Route route, std::string key, std::string end, meta::Revision from);
   void wake_streams();
   void wake(const std::shared_ptr<Stream>& stream);
   void deliver(const std::shared_ptr<Stream>& stream);
@@ -185,23 +192,23 @@ class EtcdModel {
   void lose_one(std::vector<meta::etcd::Event>& events, bool with_head, bool whole);
   void split(Stream& stream, meta::etcd::WatchReply reply);
   void break_stream(Stream& stream);
-  void check_ways();
+  void check_routes();
 
   World& world_;
   SimExecutor executor_;
   SimRandom random_;
-  EtcdWarts warts_;
+  EtcdFaults faults_;
   TxnFate next_txn_ = TxnFate::normal;
   EtcdState state_;
-  std::uint64_t generation_ = 0;  // restores and losses so far
+  std::uint64_t generation_ = 0;  // Incremented by restore() and lose_last().
 
   bool available_ = true;
-  std::set<std::string> away_;
+  std::set<std::string> down_endpoints_;
   std::set<std::string> paused_;
-  std::vector<std::pair<std::string, std::function<void()>>> held_;  // by endpoints that are paused
+  std::vector<std::pair<std::string, std::function<void()>>> held_;  // Requests queued at paused endpoints.
   std::set<std::pair<std::string, std::string>> cuts_;
 
-  std::map<meta::LeaseId, Granted> leases_;
+  std::map<meta::LeaseId, GrantedLease> leases_;
   meta::LeaseId last_lease_ = 0;
 
   std::vector<std::weak_ptr<Stream>> streams_;

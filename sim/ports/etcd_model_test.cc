@@ -1,4 +1,4 @@
-// Each wart of the model of etcd, alone: a client sees it, and sees it go.
+// Tests each fault of the etcd model in isolation, as a client observes it.
 #include "sim/ports/etcd_model.h"
 
 #include <gtest/gtest.h>
@@ -30,13 +30,13 @@ class EtcdModelTest : public ::testing::Test {
   T run(io::Task<T> task) {
     return sim::run(world_, executor_, std::move(task));
   }
-  static TxnRequest putting(const std::string& key, const std::string& value, LeaseId lease = 0) {
+  static TxnRequest put_request(const std::string& key, const std::string& value, LeaseId lease = 0) {
     TxnRequest request;
     request.success.push_back({.kind = TxnOperation::Kind::put, .key = key, .value = value, .lease = lease});
     return request;
   }
   Result<TxnReply> put(const std::string& key, const std::string& value, LeaseId lease = 0) {
-    return run(channel_->txn(putting(key, value, lease), 1s));
+    return run(channel_->txn(put_request(key, value, lease), 1s));
   }
   Revision must_put(const std::string& key, const std::string& value, LeaseId lease = 0) {
     auto reply = put(key, value, lease);
@@ -46,7 +46,7 @@ class EtcdModelTest : public ::testing::Test {
   Result<RangeReply> read(const std::string& key, bool serializable = false, Revision at = 0) {
     return run(channel_->range({.key = key, .end = {}, .revision = at, .serializable = serializable}, 1s));
   }
-  // The value, "absent", or the error.
+  // Returns the value, "absent", or the name of the error code.
   std::string get(const std::string& key, bool serializable = false) {
     auto reply = read(key, serializable);
     if (!reply) return std::string(to_string(reply.error().code));
@@ -57,7 +57,7 @@ class EtcdModelTest : public ::testing::Test {
     return result ? "ok" : std::string(to_string(result.error().code));
   }
 
-  // A watch of every key of one letter, whose "created" was heard.
+  // Opens a watch on all keys that start with a lower-case letter, and consumes its "created" reply.
   std::unique_ptr<Watch> watch(Revision from, const std::string& client = "n") {
     auto watch = run(channel(client)->watch("a", "{", from)).value();
     EXPECT_TRUE(run(watch->next())->created);
@@ -67,8 +67,8 @@ class EtcdModelTest : public ::testing::Test {
     auto next = watch->next();
     co_return co_await io::with_deadline(1s, std::move(next));
   }
-  // Of the next reply: "a@2 b@3", then "..." where more parts follow; an error; or "silence".
-  std::string heard(Watch& watch) {
+  // Describes the next reply: its events ("a@2 b@3", plus "..." if more fragments follow), an error code, or "silence".
+  std::string next_reply(Watch& watch) {
     auto reply = run(next_of(&watch));
     if (!reply)
       return reply.error().code == ErrorCode::timeout ? "silence" : std::string(to_string(reply.error().code));
@@ -87,48 +87,48 @@ class EtcdModelTest : public ::testing::Test {
   std::shared_ptr<Channel> channel_ = channel("n");
 };
 
-TEST_F(EtcdModelTest, AnEndpointThatIsAwayRefusesAndTheOthersServe) {
-  etcd_.set_away({"one"});
+TEST_F(EtcdModelTest, DownEndpointRefusesCallsWhileOthersServe) {
+  etcd_.set_down_endpoints({"one"});
   EXPECT_EQ(get("a"), "unavailable");
-  EXPECT_EQ(outcome(run(channel("n", "two")->txn(putting("a", "1"), 1s))), "ok");
+  EXPECT_EQ(outcome(run(channel("n", "two")->txn(put_request("a", "1"), 1s))), "ok");
   etcd_.heal();
   EXPECT_EQ(get("a"), "1");
 }
 
-TEST_F(EtcdModelTest, APausedEndpointAnswersNothingUntilTheDeadlineAndCarriesOutWhatItWasGivenLater) {
+TEST_F(EtcdModelTest, PausedEndpointTimesOutAndAppliesTheRequestAfterResume) {
   etcd_.pause("one");
   const auto before = world_.now();
   EXPECT_EQ(outcome(put("a", "late")), "ambiguous");
   EXPECT_EQ(world_.now() - before, 1s);
-  EXPECT_EQ(outcome(run(channel("n", "two")->txn(putting("a", "between"), 1s))), "ok");
+  EXPECT_EQ(outcome(run(channel("n", "two")->txn(put_request("a", "between"), 1s))), "ok");
   etcd_.resume("one");
   world_.run_for(1s);
   EXPECT_EQ(get("a"), "late");
 }
 
-TEST_F(EtcdModelTest, AClientThatIsCutOffIsRefusedOrWaitsInVainWhileOthersAreServed) {
+TEST_F(EtcdModelTest, PartitionedClientFailsWhileOthersAreServed) {
   etcd_.cut("n");
   std::map<std::string, int> outcomes;
   for (int i = 0; i < 20; ++i) ++outcomes[outcome(put("a", "1"))];
   EXPECT_GT(outcomes["ambiguous"], 0);
   EXPECT_GT(outcomes["unavailable"], 0);
   EXPECT_EQ(outcomes["ok"], 0);
-  EXPECT_EQ(outcome(run(channel("other")->txn(putting("b", "1"), 1s))), "ok");
+  EXPECT_EQ(outcome(run(channel("other")->txn(put_request("b", "1"), 1s))), "ok");
   etcd_.heal();
   EXPECT_EQ(get("a"), "absent");
   etcd_.cut("n", "two");
   EXPECT_EQ(get("b"), "1") << "only one endpoint is cut off";
 }
 
-TEST_F(EtcdModelTest, WhatWasSentIsCarriedOutThoughItsCallerIsGone) {
+TEST_F(EtcdModelTest, RequestIsAppliedAfterItsCallerIsCancelled) {
   {
     io::TaskScope scope(executor_);
     auto sending = [](Channel* to, TxnRequest request) -> io::Task<void> {
       auto reply = co_await to->txn(std::move(request), 1s);
       EXPECT_FALSE(reply);
     };
-    scope.spawn("caller", sending(channel_.get(), putting("a", "1")));
-    world_.step();  // it has begun
+    scope.spawn("caller", sending(channel_.get(), put_request("a", "1")));
+    world_.step();  // Sends the request.
     sim::run(world_, executor_, scope.close());
   }
   world_.run_for(1s);
@@ -136,17 +136,17 @@ TEST_F(EtcdModelTest, WhatWasSentIsCarriedOutThoughItsCallerIsGone) {
 }
 
 TEST_F(EtcdModelTest, SlowAnswersComeLateOrNotBeforeTheDeadline) {
-  etcd_.set_warts({.slow = always});
+  etcd_.set_faults({.slow = always});
   std::map<std::string, int> outcomes;
   for (int i = 0; i < 30; ++i) ++outcomes[outcome(put("a", std::to_string(i)))];
   EXPECT_GT(outcomes["ok"], 0);
   EXPECT_GT(outcomes["ambiguous"], 0);
 }
 
-TEST_F(EtcdModelTest, CallsAreRefusedByChanceAndThenProposedNothing) {
-  etcd_.set_warts({.refused = always});
+TEST_F(EtcdModelTest, RefusedCallHasNoEffect) {
+  etcd_.set_faults({.refused = always});
   EXPECT_EQ(outcome(put("a", "1")), "unavailable");
-  etcd_.set_warts({});
+  etcd_.set_faults({});
   world_.run_for(10s);
   EXPECT_EQ(get("a"), "absent");
 }
@@ -160,7 +160,7 @@ TEST_F(EtcdModelTest, AnUnknownTransactionWasAppliedOrIsLost) {
   world_.run_for(1min);
   EXPECT_EQ(get("a"), "1");
   for (const unsigned chance : {0U, always}) {
-    etcd_.set_warts({.unknown_applied = chance});
+    etcd_.set_faults({.unknown_applied = chance});
     EXPECT_EQ(outcome(put("b", "1")), chance == 0 ? "ok" : "ambiguous");
   }
 }
@@ -170,7 +170,7 @@ TEST_F(EtcdModelTest, ALateTransactionIsAppliedAfterItsCallerGaveUpIfItsCompares
   etcd_.next_txn(TxnFate::unknown_late);
   EXPECT_EQ(outcome(put("b", "late")), "ambiguous");
   EXPECT_EQ(get("b"), "absent");
-  auto compared = putting("a", "late");
+  auto compared = put_request("a", "late");
   compared.compares.push_back({.key = "a", .field = TxnCompare::Field::mod, .equals = first});
   etcd_.next_txn(TxnFate::unknown_late);
   EXPECT_EQ(outcome(run(channel_->txn(std::move(compared), 1s))), "ambiguous");
@@ -188,16 +188,17 @@ TEST_F(EtcdModelTest, ALateTransactionDoesNotOutliveARestore) {
   EXPECT_EQ(get("a"), "absent");
 }
 
-TEST_F(EtcdModelTest, ReadsShowThePastWhereTheServersVersionMayDoSo) {
+TEST_F(EtcdModelTest, StaleReadsDependOnReadModeAndServerVersion) {
   for (int i = 0; i < 30; ++i) must_put("a", std::to_string(i));
-  etcd_.set_warts({.stale = always});
+  etcd_.set_faults({.stale = always});
   EXPECT_EQ(get("a"), "29") << "a linearizable read of a current version";
   EXPECT_NE(get("a", true), "29") << "a serializable one";
   etcd_.version = "3.4.23";
   EXPECT_NE(get("a"), "29");
   const auto reply = read("a");
   EXPECT_LT(reply->header.revision, etcd_.state().revision);
-  EXPECT_EQ(outcome(read("a", false, etcd_.state().revision)), "unavailable") << "that member is not there yet";
+  EXPECT_EQ(outcome(read("a", false, etcd_.state().revision)), "unavailable")
+      << "the endpoint has not reached that revision";
 }
 
 TEST_F(EtcdModelTest, AReadAtARevisionShowsThatRevision) {
@@ -208,116 +209,116 @@ TEST_F(EtcdModelTest, AReadAtARevisionShowsThatRevision) {
   etcd_.compact(first + 1);
   EXPECT_EQ(outcome(read("a", false, first)), "range");
   etcd_.compact(first);
-  EXPECT_EQ(outcome(read("a", false, first)), "range") << "what is gone does not come back";
+  EXPECT_EQ(outcome(read("a", false, first)), "range") << "compacted history stays unreadable";
 }
 
-TEST_F(EtcdModelTest, AWatchTellsEveryEventOnceInOrder) {
+TEST_F(EtcdModelTest, WatchDeliversEveryEventOnceInOrder) {
   const auto one = watch(2);
   must_put("a", "1");
-  EXPECT_EQ(heard(*one), "a@2");
+  EXPECT_EQ(next_reply(*one), "a@2");
   must_put("b", "1");
   must_put("a", "2");
-  EXPECT_EQ(heard(*one), "b@3 a@4");
-  EXPECT_EQ(heard(*one), "silence");
+  EXPECT_EQ(next_reply(*one), "b@3 a@4");
+  EXPECT_EQ(next_reply(*one), "silence");
 }
 
 TEST_F(EtcdModelTest, AWatchLosesEventsOfRevisionsWithAHead) {
   const auto one = watch(2);
-  auto request = putting("a", "1");
-  request.success.push_back(putting("head", "{}").success.front());
+  auto request = put_request("a", "1");
+  request.success.push_back(put_request("head", "{}").success.front());
   const auto commit = [&] { ASSERT_TRUE(run(channel_->txn(request, 1s))); };
-  etcd_.set_warts({.lost_event = always});
+  etcd_.set_faults({.lost_event = always});
   commit();
-  EXPECT_EQ(heard(*one), "head@2");
-  etcd_.set_warts({.lost_revision = always});
+  EXPECT_EQ(next_reply(*one), "head@2");
+  etcd_.set_faults({.lost_revision = always});
   commit();
-  EXPECT_EQ(heard(*one), "silence");
+  EXPECT_EQ(next_reply(*one), "silence");
   must_put("b", "1");
-  EXPECT_EQ(heard(*one), "b@4") << "what was lost is not told later";
-  etcd_.set_warts({});
-  EXPECT_EQ(heard(*watch(3)), "a@3 head@3 b@4") << "a new stream tells all";
+  EXPECT_EQ(next_reply(*one), "b@4") << "lost events are not delivered later";
+  etcd_.set_faults({});
+  EXPECT_EQ(next_reply(*watch(3)), "a@3 head@3 b@4") << "a new stream delivers all events";
 }
 
-TEST_F(EtcdModelTest, AWatchLosesTheEndOfALease) {
+TEST_F(EtcdModelTest, WatchCanLoseALeaseExpiry) {
   must_put("a", "mine", run(channel_->lease_grant(2s, 1s)).value());
   const auto one = watch(3);
-  etcd_.set_warts({.lost_end = always});
+  etcd_.set_faults({.lost_lease_expiry = always});
   world_.run_for(3s);
-  EXPECT_EQ(heard(*one), "silence");
-  etcd_.set_warts({});
-  EXPECT_EQ(heard(*watch(3)), "a-3");
+  EXPECT_EQ(next_reply(*one), "silence");
+  etcd_.set_faults({});
+  EXPECT_EQ(next_reply(*watch(3)), "a-3");
 }
 
-TEST_F(EtcdModelTest, ARevisionThatIsNamedIsNotToldByTheFirstStreamThatReachesIt) {
+TEST_F(EtcdModelTest, LostRevisionIsSkippedOnlyByTheFirstStream) {
   const auto one = watch(2);
   etcd_.lose(2);
   must_put("a", "1");
-  EXPECT_EQ(heard(*one), "silence");
-  EXPECT_EQ(heard(*watch(2)), "a@2");
+  EXPECT_EQ(next_reply(*one), "silence");
+  EXPECT_EQ(next_reply(*watch(2)), "a@2");
 }
 
-TEST_F(EtcdModelTest, AWatchRepeatsWhatItTold) {
+TEST_F(EtcdModelTest, WatchCanRepeatEvents) {
   const auto one = watch(2);
   must_put("a", "1");
-  EXPECT_EQ(heard(*one), "a@2");
-  etcd_.set_warts({.repeated = always});
+  EXPECT_EQ(next_reply(*one), "a@2");
+  etcd_.set_faults({.repeated = always});
   must_put("b", "1");
-  EXPECT_EQ(heard(*one), "a@2 b@3");
+  EXPECT_EQ(next_reply(*one), "a@2 b@3");
 }
 
-TEST_F(EtcdModelTest, AWatchNotifiesOfProgressThatItHasNotMade) {
+TEST_F(EtcdModelTest, WatchCanReportProgressEarly) {
   const auto one = watch(2);
-  etcd_.set_warts({.early_progress = always});
+  etcd_.set_faults({.early_progress = always});
   must_put("a", "1");
   must_put("b", "1");
-  EXPECT_EQ(heard(*one), "progress@3");
-  EXPECT_EQ(heard(*one), "a@2 b@3");
+  EXPECT_EQ(next_reply(*one), "progress@3");
+  EXPECT_EQ(next_reply(*one), "a@2 b@3");
 }
 
-TEST_F(EtcdModelTest, AReplyOfAWatchComesInParts) {
+TEST_F(EtcdModelTest, WatchReplyCanBeFragmented) {
   const auto one = watch(2);
-  auto request = putting("a", "1");
-  request.success.push_back(putting("b", "1").success.front());
+  auto request = put_request("a", "1");
+  request.success.push_back(put_request("b", "1").success.front());
   ASSERT_TRUE(run(channel_->txn(std::move(request), 1s)));
-  etcd_.set_warts({.fragments = always});
-  EXPECT_EQ(heard(*one), "a@2...");
-  EXPECT_EQ(heard(*one), "b@2");
+  etcd_.set_faults({.fragments = always});
+  EXPECT_EQ(next_reply(*one), "a@2...");
+  EXPECT_EQ(next_reply(*one), "b@2");
 }
 
-TEST_F(EtcdModelTest, AStreamBreaksByChanceByRequestAndSomeTimeAfterItsWayWasCut) {
+TEST_F(EtcdModelTest, StreamBreaksRandomlyOnRequestAndAfterAPartition) {
   const auto one = watch(2);
-  etcd_.set_warts({.broken = always});
+  etcd_.set_faults({.broken = always});
   must_put("a", "1");
-  EXPECT_EQ(heard(*one), "unavailable");
-  etcd_.set_warts({});
+  EXPECT_EQ(next_reply(*one), "unavailable");
+  etcd_.set_faults({});
   const auto two = watch(2);
   etcd_.break_watches();
-  EXPECT_EQ(heard(*two), "unavailable");
+  EXPECT_EQ(next_reply(*two), "unavailable");
   const auto three = watch(3, "far");
   etcd_.cut("far");
   must_put("b", "1");
-  EXPECT_EQ(heard(*three), "silence");
-  EXPECT_EQ(heard(*three), "unavailable");
+  EXPECT_EQ(next_reply(*three), "silence");
+  EXPECT_EQ(next_reply(*three), "unavailable");
 }
 
-TEST_F(EtcdModelTest, AStreamWhoseWayIsMendedInTimeTellsWhatItHeldBack) {
+TEST_F(EtcdModelTest, StreamDeliversPendingEventsAfterAShortPartition) {
   const auto one = watch(2, "far");
   etcd_.cut("far");
   must_put("a", "1");
-  EXPECT_EQ(heard(*one), "silence");
+  EXPECT_EQ(next_reply(*one), "silence");
   etcd_.heal();
-  EXPECT_EQ(heard(*one), "a@2");
+  EXPECT_EQ(next_reply(*one), "a@2");
 }
 
-TEST_F(EtcdModelTest, CompactionEndsAWatchOfTheTimeBefore) {
+TEST_F(EtcdModelTest, CompactionCancelsAWatchOfEarlierRevisions) {
   const Revision first = must_put("a", "1");
   must_put("a", "2");
   etcd_.compact(first + 1);
-  EXPECT_EQ(heard(*watch(first)), "compacted@" + std::to_string(first + 1));
-  EXPECT_EQ(heard(*watch(first + 1)), "a@3");
+  EXPECT_EQ(next_reply(*watch(first)), "compacted@" + std::to_string(first + 1));
+  EXPECT_EQ(next_reply(*watch(first + 1)), "a@3");
 }
 
-TEST_F(EtcdModelTest, WithoutSpaceNothingThatPutsIsTaken) {
+TEST_F(EtcdModelTest, NoSpaceAlarmRejectsPutsButAllowsDeletes) {
   must_put("a", "1");
   etcd_.no_space = true;
   EXPECT_EQ(outcome(put("b", "1")), "out_of_space");
@@ -328,24 +329,24 @@ TEST_F(EtcdModelTest, WithoutSpaceNothingThatPutsIsTaken) {
   EXPECT_EQ(get("a"), "absent");
 }
 
-TEST_F(EtcdModelTest, ALeaseTakesItsKeysWithItAtItsTimeOrEarlyOrLate) {
-  const auto life = [this](EtcdWarts warts) {
-    etcd_.set_warts(warts);
+TEST_F(EtcdModelTest, LeaseExpiresOnTimeEarlyOrLateAndDeletesItsKeys) {
+  const auto lifetime = [this](EtcdFaults faults) {
+    etcd_.set_faults(faults);
     const LeaseId lease = run(channel_->lease_grant(10s, 1s)).value();
     const auto before = world_.now();
     must_put("a", "mine", lease);
     EXPECT_TRUE(world_.run_until([this] { return !etcd_.state().keys.contains("a"); }, 1min));
     return world_.now() - before;
   };
-  const auto whole = life({});
+  const auto whole = lifetime({});
   EXPECT_GE(whole, 9s);
   EXPECT_LE(whole, 11s);
-  EXPECT_LT(life({.lease_early = always}), 10s);
-  EXPECT_GT(life({.lease_late = always}), 10s);
+  EXPECT_LT(lifetime({.lease_early = always}), 10s);
+  EXPECT_GT(lifetime({.lease_late = always}), 10s);
   EXPECT_EQ(outcome(run(channel_->lease_keep_alive(1, 1s))), "not_found");
 }
 
-TEST_F(EtcdModelTest, SignsOfLifeKeepALeaseAndWithoutAQuorumNoneEnds) {
+TEST_F(EtcdModelTest, LeaseSurvivesWithKeepAlivesAndWithoutAQuorum) {
   const LeaseId lease = run(channel_->lease_grant(2s, 1s)).value();
   must_put("a", "mine", lease);
   for (int i = 0; i < 5; ++i) {
@@ -356,23 +357,23 @@ TEST_F(EtcdModelTest, SignsOfLifeKeepALeaseAndWithoutAQuorumNoneEnds) {
   world_.run_for(1min);
   etcd_.set_available(true);
   world_.run_for(1s);
-  EXPECT_EQ(get("a"), "mine") << "a new leader gives it its whole time again";
+  EXPECT_EQ(get("a"), "mine") << "a new leader restarts the TTL";
   etcd_.expire(lease);
   EXPECT_EQ(get("a"), "absent");
 }
 
-TEST_F(EtcdModelTest, ARestoreBreaksStreamsAndBringsBackWhatWas) {
+TEST_F(EtcdModelTest, RestoreBreaksStreamsAndReturnsToTheBackup) {
   must_put("a", "kept");
   const auto backup = etcd_.save();
   must_put("a", "gone");
   const auto one = watch(2);
   etcd_.restore(backup);
-  EXPECT_EQ(heard(*one), "unavailable");
+  EXPECT_EQ(next_reply(*one), "unavailable");
   EXPECT_EQ(get("a"), "kept");
-  EXPECT_EQ(must_put("b", "1"), backup.state.revision + 1) << "revisions are given anew";
+  EXPECT_EQ(must_put("b", "1"), backup.state.revision + 1) << "revision numbers are reused";
 }
 
-TEST_F(EtcdModelTest, AForgetfulVoterTakesTheLastCommitsThoughTheyWereAcknowledged) {
+TEST_F(EtcdModelTest, LoseLastDiscardsAcknowledgedCommits) {
   must_put("a", "1");
   must_put("b", "1");
   must_put("a", "2");
@@ -385,7 +386,7 @@ TEST_F(EtcdModelTest, AForgetfulVoterTakesTheLastCommitsThoughTheyWereAcknowledg
 TEST_F(EtcdModelTest, ForeignWritesHaveARevisionOfTheirOwn) {
   const auto one = watch(2);
   etcd_.put_foreign("z", "not ours");
-  EXPECT_EQ(heard(*one), "z@2");
+  EXPECT_EQ(next_reply(*one), "z@2");
 }
 
 TEST_F(EtcdModelTest, TheSameSeedGivesTheSameEvents) {
@@ -393,10 +394,10 @@ TEST_F(EtcdModelTest, TheSameSeedGivesTheSameEvents) {
     World world({.seed = 9});
     SimExecutor executor(world, "client");
     EtcdModel etcd(world);
-    etcd.set_warts({.refused = 100, .slow = 100, .unknown_applied = 100, .unknown_late = 100});
+    etcd.set_faults({.refused = 100, .slow = 100, .unknown_applied = 100, .unknown_late = 100});
     auto to = etcd.channels()({.endpoint = "one", .tls = {}, .user = {}, .password = {}}).value();
     for (int i = 0; i < 50; ++i) {
-      const auto reply = sim::run(world, executor, to->txn(putting("a", std::to_string(i)), 1s));
+      const auto reply = sim::run(world, executor, to->txn(put_request("a", std::to_string(i)), 1s));
       world.note(outcome(reply));
     }
     return world.trace();

@@ -15,9 +15,9 @@ using meta::etcd::TxnCompare;
 
 namespace {
 
-constexpr std::string_view last_key = "\xff";  // after all keys
+constexpr std::string_view last_key = "\xff";  // Sorts after all keys.
 
-// As etcd's ranges: [key, end), or the one key where `end` is empty.
+// Follows etcd: the range is [key, end), or only `key` if `end` is empty.
 bool in_range(std::string_view one, std::string_view key, std::string_view end) {
   return end.empty() ? one == key : one >= key && one < end;
 }
@@ -95,7 +95,7 @@ std::vector<Event> EtcdState::since(Revision from, std::string_view key, std::st
 void EtcdState::compact(Revision before) {
   if (before <= compacted) return;
   compacted = before;
-  std::map<std::string_view, Revision> last;  // of each key, its last event before then
+  std::map<std::string_view, Revision> last;  // Each key's last event before the compaction.
   for (const Event& event : events) {
     if (event.now.mod < before) last[event.now.key] = event.now.mod;
   }
@@ -107,7 +107,7 @@ void EtcdState::compact(Revision before) {
 }
 
 void EtcdState::rewind(Revision to) {
-  HANSA_ASSERT(to >= compacted, "the history is gone from which that state could be made");
+  HANSA_ASSERT(to >= compacted, "cannot rewind to a compacted revision");
   keys = replay(to, "", last_key);
   std::erase_if(events, [to](const Event& event) { return event.now.mod > to; });
   revision = to;

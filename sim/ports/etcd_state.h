@@ -1,5 +1,5 @@
-// EtcdState: what an etcd holds, as a value: keys with their revisions, and everything that ever happened to them.
-// Without time, faults or clients (those are EtcdModel's); copied for a backup, rewound for a loss.
+// EtcdState is the content of a simulated etcd as a copyable value: the current keys and their event history. Time,
+// faults and clients are handled by EtcdModel.
 #pragma once
 
 #include <map>
@@ -13,29 +13,29 @@ namespace hansa::sim {
 
 struct EtcdState {
   std::map<std::string, meta::KeyValue> keys;
-  std::vector<meta::etcd::Event> events;  // of all revisions, in order, but for what compact() took
+  std::vector<meta::etcd::Event> events;  // In revision order, except those removed by compact().
   meta::Revision revision = 1;
-  meta::Revision compacted = 0;  // nothing before it can be read any more
-  std::uint64_t cluster = 7;     // its id
+  meta::Revision compacted = 0;  // Earlier revisions cannot be read.
+  std::uint64_t cluster = 7;     // The cluster id.
 
-  // Changes of revision `at`, which the caller then makes `revision`.
+  // Record a change at revision `at`. The caller then sets `revision` to `at`.
   void put(const std::string& key, const std::string& value, meta::Revision at);
-  bool remove(const std::string& key, meta::Revision at);  // false: absent, no event
+  bool remove(const std::string& key, meta::Revision at);  // Returns false if the key is absent.
 
   bool holds(const meta::etcd::TxnCompare& compare) const;
-  // As the request says, of the state at revision `at` (no later than `revision`); without a header.
+  // Evaluates the request at revision `at`, which must not exceed `revision`. The reply has no header.
   meta::etcd::RangeReply range(const meta::etcd::RangeRequest& request, meta::Revision at) const;
-  // Events of [key, end) with mod >= from.
+  // Returns the events in [key, end) with mod >= from.
   std::vector<meta::etcd::Event> since(meta::Revision from, std::string_view key, std::string_view end) const;
 
-  // The history before that revision goes, but for what the keys of that moment were; where it is gone already, nothing
-  // happens.
+  // Drops the history before that revision, except each existing key's last event. Does nothing if it is already
+  // compacted.
   void compact(meta::Revision before);
-  // What came after revision `to` never happened. REQUIRES: to >= compacted.
+  // Discards everything after revision `to`. REQUIRES: to >= compacted.
   void rewind(meta::Revision to);
 
  private:
-  // Of [key, end), or of the one key where `end` is empty.
+  // Returns the keys in [key, end) at revision `at`, or only `key` if `end` is empty.
   std::map<std::string, meta::KeyValue> replay(meta::Revision at, std::string_view key, std::string_view end) const;
 };
 

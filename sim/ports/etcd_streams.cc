@@ -1,4 +1,4 @@
-// The streams of watches: what each has sent, and how it goes wrong.
+// The watch streams of EtcdModel and their faults.
 #include <algorithm>
 #include <deque>
 
@@ -12,26 +12,26 @@ using meta::etcd::WatchReply;
 
 namespace {
 
-constexpr std::size_t most_repeated = 30;  // events
+constexpr std::size_t max_repeated = 30;  // Events.
 
 bool is_head(std::string_view key) {
   return key.ends_with(meta::head_key);
 }
 
-Error broke() {
+Error stream_broken_error() {
   return make_error(ErrorCode::unavailable, "the stream broke");
 }
 
 }  // namespace
 
 struct EtcdModel::Stream {
-  Way way;
+  Route route;
   std::string key;
   std::string end;
-  Revision from = 0;  // what came before it was sent, or lost
+  Revision from = 0;  // Earlier revisions were sent or lost.
   bool created = false;
   bool broken = false;
-  bool waking = false;  // an event that looks after it is on its way
+  bool waking = false;  // A call of deliver() is scheduled.
   std::deque<WatchReply> ready;
   std::optional<io::Completion<Result<WatchReply>>> waiting;
 
@@ -57,9 +57,10 @@ class EtcdModel::ModelWatch final : public meta::etcd::Watch {
   const std::shared_ptr<Stream> stream_;
 };
 
-std::unique_ptr<meta::etcd::Watch> EtcdModel::open_stream(Way way, std::string key, std::string end, Revision from) {
+std::unique_ptr<meta::etcd::Watch> EtcdModel::open_stream(Route route, std::string key, std::string end,
+                                                          Revision from) {
   auto stream = std::make_shared<Stream>();
-  stream->way = std::move(way);
+  stream->route = std::move(route);
   stream->key = std::move(key);
   stream->end = std::move(end);
   stream->from = from;
@@ -87,19 +88,19 @@ void EtcdModel::break_watches() {
 
 void EtcdModel::break_stream(Stream& stream) {
   stream.broken = true;
-  stream.answer(broke());
+  stream.answer(stream_broken_error());
 }
 
-// Who cannot be reached any more loses its streams, soon or at once.
-void EtcdModel::check_ways() {
+// Streams to a down endpoint break immediately. Streams on a cut route break after break_after.
+void EtcdModel::check_routes() {
   for (const auto& one : streams_) {
     const auto stream = one.lock();
     if (!stream) continue;
-    if (is_away(stream->way)) {
+    if (is_down(stream->route)) {
       break_stream(*stream);
-    } else if (is_cut(stream->way)) {
+    } else if (is_cut(stream->route)) {
       executor_.start_timer(break_after, [this, stream] {
-        if (is_cut(stream->way)) break_stream(*stream);
+        if (is_cut(stream->route)) break_stream(*stream);
       });
     }
   }
@@ -107,16 +108,16 @@ void EtcdModel::check_ways() {
 
 void EtcdModel::deliver(const std::shared_ptr<Stream>& stream) {
   stream->waking = false;
-  if (!stream->waiting) return;  // next() looks again
-  if (stream->broken || is_away(stream->way)) {
+  if (!stream->waiting) return;  // next() schedules another delivery.
+  if (stream->broken || is_down(stream->route)) {
     break_stream(*stream);
     return;
   }
-  if (is_cut(stream->way)) {
-    check_ways();
+  if (is_cut(stream->route)) {
+    check_routes();
     return;
   }
-  if (paused_.contains(stream->way.endpoint)) return;  // resume() wakes it
+  if (paused_.contains(stream->route.endpoint)) return;  // resume() schedules another delivery.
   if (stream->ready.empty()) prepare(*stream);
   if (stream->broken) {
     break_stream(*stream);
@@ -143,17 +144,17 @@ void EtcdModel::prepare(Stream& stream) {
   }
   auto events = state_.since(stream.from, stream.key, stream.end);
   if (events.empty() && !repeat_all_) return;
-  if (draw(warts_.broken)) {
+  if (draw(faults_.broken)) {
     stream.broken = true;
     return;
   }
-  // "Everything up to here was sent", said before it is (etcd before 3.4.25 and 3.5.8).
-  if (draw(warts_.early_progress)) stream.ready.push_back(reply);
+  // etcd before 3.4.25 and 3.5.8 can report progress before it has sent the events.
+  if (draw(faults_.early_progress)) stream.ready.push_back(reply);
   lose_some(events);
-  if (std::exchange(repeat_all_, false) || draw(warts_.repeated)) {
+  if (std::exchange(repeat_all_, false) || draw(faults_.repeated)) {
     auto before = state_.since(0, stream.key, stream.end);
     std::erase_if(before, [&stream](const Event& event) { return event.now.mod >= stream.from; });
-    const std::size_t skip = before.size() - std::min<std::size_t>(before.size(), random_.between(1, most_repeated));
+    const std::size_t skip = before.size() - std::min<std::size_t>(before.size(), random_.between(1, max_repeated));
     before.erase(before.begin(), before.begin() + static_cast<std::ptrdiff_t>(skip));
     events.insert(events.begin(), before.begin(), before.end());
   }
@@ -166,12 +167,12 @@ void EtcdModel::prepare(Stream& stream) {
 void EtcdModel::lose_some(std::vector<Event>& events) {
   std::erase_if(events, [this](const Event& event) { return lost_.contains(event.now.mod); });
   std::erase_if(lost_, [this](Revision at) { return at <= state_.revision; });
-  if (draw(warts_.lost_event)) lose_one(events, true, false);
-  if (draw(warts_.lost_revision)) lose_one(events, true, true);
-  if (draw(warts_.lost_end)) lose_one(events, false, true);
+  if (draw(faults_.lost_event)) lose_one(events, true, false);
+  if (draw(faults_.lost_revision)) lose_one(events, true, true);
+  if (draw(faults_.lost_lease_expiry)) lose_one(events, false, true);
 }
 
-// One of the events, or all of its revision.
+// Drops one random event, or all events of its revision if `whole` is set.
 void EtcdModel::lose_one(std::vector<Event>& events, bool with_head, bool whole) {
   std::set<Revision> heads;
   for (const auto& event : events) {
@@ -189,7 +190,7 @@ void EtcdModel::lose_one(std::vector<Event>& events, bool with_head, bool whole)
 }
 
 void EtcdModel::split(Stream& stream, WatchReply reply) {
-  while (reply.events.size() > 1 && draw(warts_.fragments)) {
+  while (reply.events.size() > 1 && draw(faults_.fragments)) {
     const auto cut = static_cast<std::ptrdiff_t>(random_.between(1, reply.events.size() - 1));
     WatchReply part;
     part.header = reply.header;

@@ -1,4 +1,4 @@
-// The promises of io/executor.h, kept by the real event loop and the simulated one.
+// Contract tests for io/executor.h, run against the real and the simulated event loop.
 #include <gtest/gtest.h>
 #include <pthread.h>
 
@@ -89,7 +89,7 @@ TYPED_TEST(ExecutorContract, AnEndlessDelayDoesNotOverflow) {
 
 io::Task<void> work_in_every_pool(io::Executor& executor, Ints* results) {
   EXPECT_TRUE(executor.on_this_thread());
-  for (const auto pool : {io::Pool::disk, io::Pool::sync, io::Pool::metadata, io::Pool::auth, io::Pool::upkeep,
+  for (const auto pool : {io::Pool::disk, io::Pool::sync, io::Pool::metadata, io::Pool::auth, io::Pool::maintenance,
                           io::Pool::names, io::Pool::programs}) {
     auto work = [&executor, pool] {
       EXPECT_FALSE(executor.on_this_thread());
@@ -141,14 +141,14 @@ TEST(EventLoops, PostsOfOtherThreadsArriveInEachThreadsOrder) {
       });
     }
   }
-  loops.stop();  // which runs what was posted
+  loops.stop();  // Also runs the posted work.
   for (const auto& mine : seen) {
     ASSERT_EQ(mine.size(), static_cast<std::size_t>(kPosts));
     EXPECT_TRUE(std::ranges::is_sorted(mine));
   }
 }
 
-TEST(EventLoops, APoolThatIsStuckHoldsUpNoOther) {
+TEST(EventLoops, BlockedPoolDoesNotBlockOtherPools) {
   io::asio::EventLoops loops(1, {.disk = 1, .sync = 1});
   std::latch release(1);
   std::latch disk_done(1);
@@ -172,8 +172,8 @@ TEST(EventLoops, APoolRunsAsManyThreadsAsItsSizeAndNoMore) {
       for (int seen = most; seen < now && !most.compare_exchange_weak(seen, now);) {
       }
       if (i < kSize) {
-        all_in.arrive_and_wait();  // ends only if three run at once
-        release.wait();            // and a fourth thread would now get its chance
+        all_in.arrive_and_wait();  // Returns only if three threads run at once.
+        release.wait();            // A fourth thread would start now.
       }
       --inside;
     });
@@ -197,26 +197,26 @@ TEST(EventLoops, WorkIsDoneAlsoWhileNoThreadCanBeStarted) {
   pthread_attr_t endless;
   ASSERT_EQ(::pthread_getattr_default_np(&usual), 0);
   ASSERT_EQ(::pthread_attr_init(&endless), 0);
-  ASSERT_EQ(::pthread_attr_setstacksize(&endless, std::size_t{1} << 60U), 0);  // no address space has room for it
+  ASSERT_EQ(::pthread_attr_setstacksize(&endless, std::size_t{1} << 60U), 0);  // Larger than any address space.
   ASSERT_EQ(::pthread_setattr_default_np(&endless), 0);
   std::atomic<int> ran = 0;
   loops.executor(0).run_blocking(io::Pool::disk, [&] { ++ran; });
-  EXPECT_EQ(ran, 0) << "it waits for the one thread that is there";
+  EXPECT_EQ(ran, 0) << "the work waits for the only existing thread";
   loops.executor(0).run_blocking(io::Pool::auth, [&] { ++ran; });
-  EXPECT_EQ(ran, 1) << "there is no thread at all";
+  EXPECT_EQ(ran, 1) << "a pool without threads runs the work inline";
   ASSERT_EQ(::pthread_setattr_default_np(&usual), 0);
   release.count_down();
   loops.stop();
   EXPECT_EQ(ran, 2);
 }
 
-TEST(EventLoops, StopRunsPostedAndBlockingWorkThatWasHandedIn) {
+TEST(EventLoops, StopRunsPendingPostedAndBlockingWork) {
   std::atomic<int> ran = 0;
   io::asio::EventLoops loops(2);
   for (std::size_t i = 0; i < 100; ++i) {
     io::Executor& executor = loops.executor(i % 2);
     executor.post([&] { ++ran; });
-    executor.run_blocking(io::Pool::upkeep, [&ran, &executor] { executor.post([&] { ++ran; }); });
+    executor.run_blocking(io::Pool::maintenance, [&ran, &executor] { executor.post([&] { ++ran; }); });
   }
   loops.stop();
   EXPECT_EQ(ran, 200);
@@ -225,7 +225,7 @@ TEST(EventLoops, StopRunsPostedAndBlockingWorkThatWasHandedIn) {
 TEST(EventLoops, EveryLoopHasAThreadOfItsOwn) {
   io::asio::EventLoops loops(2);
   EXPECT_EQ(loops.size(), 2U);
-  std::latch both(2);  // neither gets past it unless both loops run
+  std::latch both(2);  // Opens only if both loops run concurrently.
   for (std::size_t i = 0; i < 2; ++i) loops.executor(i).post([&] { both.arrive_and_wait(); });
   loops.stop();
   EXPECT_TRUE(both.try_wait());

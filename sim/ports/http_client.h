@@ -1,12 +1,12 @@
-// ScriptedHttpClient: an HttpClient that answers from a script and remembers what it was asked.
+// ScriptedHttpClient is an HttpClient that answers from a script and records its requests.
 //
 //   ScriptedHttpClient http;
 //   http.answer("GET", "https://upstream/v2/", {.status = 401, .headers = {{"WWW-Authenticate", "Bearer ..."}}});
 //   http.fail("PUT", url, ErrorCode::disconnected);
 //   EXPECT_EQ(http.requests().at(0).body, "...");
 //
-// Answers to the same method and URL are given in the order of the script, each once; the last one stays. What is not
-// in the script is ErrorCode::unavailable.
+// Responses for the same method and URL are returned in script order, and the last one is repeated. A request that is
+// not in the script fails with ErrorCode::unavailable.
 #pragma once
 
 #include <deque>

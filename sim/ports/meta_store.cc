@@ -46,7 +46,7 @@ class SimMetaStore::View final : public meta::Snapshot {
   }
 
  private:
-  const Entry* visible(const Past& past) const {
+  const Entry* visible(const Versions& past) const {
     const auto later =
         std::ranges::upper_bound(past, revision_, {}, [](const Entry& entry) { return entry.record.mod; });
     if (later == past.begin() || std::prev(later)->deleted) return nullptr;
@@ -66,20 +66,20 @@ Result<std::unique_ptr<meta::Snapshot>> SimMetaStore::snapshot() {
   return std::unique_ptr<meta::Snapshot>(std::make_unique<View>(*this));
 }
 
-io::Task<Result<meta::Fence>> SimMetaStore::barrier() {
+io::Task<Result<meta::BarrierResult>> SimMetaStore::barrier() {
   HANSA_CO_CHECK(co_await io::sleep_for(delay()));
   if (!available_) co_return down();
   const Revision reached = revision_;
   HANSA_CO_CHECK(co_await io::sleep_for(delay()));
-  // One who looks behind this sees that much at least, as do all who were told the same.
-  co_return meta::Fence{.revision = reached, .round = static_cast<std::uint64_t>(reached) + 1};
+  // Barriers that return the same revision get the same round, because later snapshots include at least that revision.
+  co_return meta::BarrierResult{.revision = reached, .round = static_cast<std::uint64_t>(reached) + 1};
 }
 
 // ---- commits ----------------------------------------------------------------------------------------------------
 
 io::Duration SimMetaStore::delay() {
-  const auto least = static_cast<std::uint64_t>(faults_.least_delay.count());
-  const auto most = static_cast<std::uint64_t>(faults_.most_delay.count());
+  const auto least = static_cast<std::uint64_t>(faults_.min_delay.count());
+  const auto most = static_cast<std::uint64_t>(faults_.max_delay.count());
   return io::Duration(static_cast<io::Duration::rep>(random_.between(least, std::max(least, most))));
 }
 
@@ -102,13 +102,13 @@ Fate SimMetaStore::draw_fate() {
   return Fate::normal;
 }
 
-// The request travels, the store decides, the answer travels. A caller who is cancelled on the way still has sent it.
+// The request and the response are each delayed. Cancelling the caller does not withdraw the request.
 io::Task<Result<CommitOutcome>> SimMetaStore::commit(Commit commit) {
   HANSA_CO_CHECK(meta::check_limits(commit));
   using Completion = io::Completion<Result<CommitOutcome>>;
   auto wait = io::wait_for<Result<CommitOutcome>>([this, &commit](Completion completion) -> io::Work {
     executor_.start_timer(delay(), [this, commit = std::move(commit), completion] {
-      auto outcome = meet(available_ ? draw_fate() : Fate::unavailable, commit);
+      auto outcome = apply_fate(available_ ? draw_fate() : Fate::unavailable, commit);
       executor_.start_timer(delay(), [completion, outcome = std::move(outcome)] { completion.complete(outcome); });
     });
     return nullptr;
@@ -116,7 +116,7 @@ io::Task<Result<CommitOutcome>> SimMetaStore::commit(Commit commit) {
   co_return co_await wait;
 }
 
-Result<CommitOutcome> SimMetaStore::meet(Fate fate, const Commit& commit) {
+Result<CommitOutcome> SimMetaStore::apply_fate(Fate fate, const Commit& commit) {
   const CommitOutcome unknown{.status = CommitStatus::unknown, .revision = 0};
   switch (fate) {
     case Fate::normal: return apply(commit);
@@ -128,7 +128,7 @@ Result<CommitOutcome> SimMetaStore::meet(Fate fate, const Commit& commit) {
       return unknown;
     }
     case Fate::unknown_late: {
-      const auto most = static_cast<std::uint64_t>(faults_.most_late.count());
+      const auto most = static_cast<std::uint64_t>(faults_.max_late.count());
       const io::Duration late(static_cast<io::Duration::rep>(random_.between(0, most)));
       executor_.start_timer(late, [this, commit] {
         const auto hidden = apply(commit);
@@ -194,12 +194,12 @@ CommitOutcome SimMetaStore::write(const Commit& commit) {
   return {.status = CommitStatus::committed, .revision = at};
 }
 
-// ---- the feed ---------------------------------------------------------------------------------------------------
+// ---- change feed ------------------------------------------------------------------------------------------------
 
-class SimMetaStore::Following final : public meta::Subscription {
+class SimMetaStore::FeedSubscription final : public meta::Subscription {
  public:
-  Following(SimMetaStore& store, std::uint64_t id) : store_(store), id_(id) {}
-  ~Following() override { store_.followers_.erase(id_); }
+  FeedSubscription(SimMetaStore& store, std::uint64_t id) : store_(store), id_(id) {}
+  ~FeedSubscription() override { store_.followers_.erase(id_); }
 
  private:
   SimMetaStore& store_;
@@ -220,7 +220,7 @@ void SimMetaStore::deliver(std::uint64_t id, const ChangeSet& changes) {
 
 void SimMetaStore::send(std::uint64_t id, const ChangeSet& changes) {
   auto& follower = followers_.at(id);
-  // Never before or with the one sent earlier.
+  // Deliver strictly after the previous change set.
   follower.last_due = std::max(follower.last_due + io::Duration(1), world_.now() + delay());
   executor_.start_timer(follower.last_due - world_.now(), [this, id, changes] {
     const auto known = followers_.find(id);
@@ -240,7 +240,7 @@ Result<std::unique_ptr<meta::Subscription>> SimMetaStore::follow(Revision from,
   for (const auto& changes : history_) {
     if (changes.revision > from) deliver(id, changes);
   }
-  return std::unique_ptr<meta::Subscription>(std::make_unique<Following>(*this, id));
+  return std::unique_ptr<meta::Subscription>(std::make_unique<FeedSubscription>(*this, id));
 }
 
 void SimMetaStore::compact(Revision revision) {

@@ -1,16 +1,17 @@
-// SimMetaStore: a MetadataStore in memory that a whole simulated cluster shares, with the warts of a distributed one.
-// The truth is an ordered map with all its past; it lives in an executor of its own, so every call takes time and the
-// calls of two nodes interleave as the seed says.
+// SimMetaStore is an in-memory MetadataStore that several simulated nodes can share. It keeps an ordered map with its
+// full history and can inject the faults of a distributed store. It has its own executor, so every call takes virtual
+// time and the seed determines how the calls of different nodes interleave.
 //
 //   SimMetaStore store(world, "etcd");
-//   store.next_commit(Fate::unknown_applied);        // the next commit, whoever sends it
-//   store.set_faults({.unknown_lost = 50});          // or by chance, in thousandths, drawn from the seed
+//   store.next_commit(Fate::unknown_applied);        // applies to the next commit from any node
+//   store.set_faults({.unknown_lost = 50});          // random faults, in thousandths
 //   store.set_available(false);                      // every call fails with unavailable
-//   store.compact(revision);                         // follow() from before it is a range error
-//   store.expire(lease);                             // its keys go, though its holder lives
+//   store.compact(revision);                         // follow() from an earlier revision fails with range
+//   store.expire(lease);                             // deletes the lease's keys although its owner is running
 //
-// Durable for ever: a node that crashes loses what it holds of it, not the store. Use from the world's thread; the
-// store outlives snapshots, leases and subscriptions.
+// The content survives node crashes. The store must outlive its snapshots, leases and subscriptions.
+//
+// Thread safety: use it only from the world's thread.
 #pragma once
 
 #include <deque>
@@ -27,26 +28,26 @@
 
 namespace hansa::sim {
 
-// What becomes of a commit.
+// The outcome of a commit. For the unknown_* values, the caller gets CommitStatus::unknown.
 enum class Fate : std::uint8_t {
   normal,
-  unavailable,      // refused, an error, nothing happened
-  unknown_lost,     // unknown; it never happens
-  unknown_applied,  // unknown; it happened, if its compares held
-  unknown_late,     // unknown; it is tried again later, with whatever holds then
+  unavailable,      // Rejected with an error, without effect.
+  unknown_lost,     // Never applied.
+  unknown_applied,  // Applied immediately if its comparisons hold.
+  unknown_late,     // Evaluated later, against the state at that time.
 };
 
 struct MetaFaults {
-  // Chances in thousandths, for each commit or, of the feed, for each change set and follower.
+  // Probabilities in thousandths, per commit or (for the last two) per change set and follower.
   unsigned unavailable = 0;
   unsigned unknown_lost = 0;
   unsigned unknown_applied = 0;
   unsigned unknown_late = 0;
-  unsigned lost_change = 0;      // a follower never hears of it: the next `head` it sees shows a jump
-  unsigned repeated_change = 0;  // a follower hears of it twice
-  io::Duration least_delay = std::chrono::microseconds(100);  // of a call, and again of its answer
-  io::Duration most_delay = std::chrono::milliseconds(3);
-  io::Duration most_late = std::chrono::seconds(30);  // of unknown_late
+  unsigned lost_change = 0;      // The follower misses the change set and sees a gap in `head`.
+  unsigned repeated_change = 0;  // The follower receives the change set twice.
+  io::Duration min_delay = std::chrono::microseconds(100);  // Per direction.
+  io::Duration max_delay = std::chrono::milliseconds(3);
+  io::Duration max_late = std::chrono::seconds(30);  // For unknown_late.
 };
 
 class SimMetaStore final : public meta::MetadataStore {
@@ -62,7 +63,7 @@ class SimMetaStore final : public meta::MetadataStore {
   meta::Revision revision() const { return revision_; }
 
   Result<std::unique_ptr<meta::Snapshot>> snapshot() override;
-  io::Task<Result<meta::Fence>> barrier() override;
+  io::Task<Result<meta::BarrierResult>> barrier() override;
   io::Task<Result<meta::CommitOutcome>> commit(meta::Commit commit) override;
   Result<std::unique_ptr<meta::Subscription>> follow(meta::Revision from,
                                                      std::function<void(const meta::ChangeSet&)> listener) override;
@@ -71,16 +72,16 @@ class SimMetaStore final : public meta::MetadataStore {
  private:
   class View;
   class HeldLease;
-  class Following;
-  struct Entry {  // a key from revision `mod` on
+  class FeedSubscription;
+  struct Entry {  // One version of a key, valid from revision `mod`.
     meta::KeyValue record;
     bool deleted = false;
     meta::LeaseId lease = 0;
   };
-  using Past = std::vector<Entry>;
+  using Versions = std::vector<Entry>;
   struct Follower {
     std::function<void(const meta::ChangeSet&)> listener;
-    io::Duration last_due{};  // change sets keep their order
+    io::Duration last_due{};  // Keeps change sets in order.
   };
 
   io::Duration delay();
@@ -93,7 +94,7 @@ class SimMetaStore final : public meta::MetadataStore {
   void publish(meta::ChangeSet changes);
   void deliver(std::uint64_t id, const meta::ChangeSet& changes);
   void send(std::uint64_t id, const meta::ChangeSet& changes);
-  Result<meta::CommitOutcome> meet(Fate fate, const meta::Commit& commit);
+  Result<meta::CommitOutcome> apply_fate(Fate fate, const meta::Commit& commit);
   void end_lease_after(meta::LeaseId lease, io::Duration ttl);
 
   World& world_;
@@ -102,7 +103,7 @@ class SimMetaStore final : public meta::MetadataStore {
   MetaFaults faults_;
   std::deque<Fate> fates_;
   bool available_ = true;
-  std::map<std::string, Past, std::less<>> keys_;
+  std::map<std::string, Versions, std::less<>> keys_;
   meta::Revision revision_ = 0;
   std::deque<meta::ChangeSet> history_;
   meta::Revision compacted_ = 0;

@@ -4,33 +4,33 @@
 
 namespace hansa::sim {
 
-// Until the sender takes it back.
-struct SimLoan {
+// A body in transit. The sender revokes it by resetting `body`.
+struct BodyInTransit {
   std::shared_ptr<io::ByteSource> body;
   int reading = 0;
 };
 
 namespace {
 
-constexpr io::Duration look_again = std::chrono::milliseconds(1);
+constexpr io::Duration poll_interval = std::chrono::milliseconds(1);
 
 }  // namespace
 
-// A body on its way: gone when the link is.
+// The receiver's end of a body. Reads fail once the link is cut or the body is revoked.
 class LinkedSource final : public io::ByteSource {
  public:
-  LinkedSource(const SimNetwork& network, io::NodeId sender, io::NodeId reader, std::shared_ptr<SimLoan> loan)
-      : network_(network), sender_(std::move(sender)), reader_(std::move(reader)), loan_(std::move(loan)) {}
+  LinkedSource(const SimNetwork& network, io::NodeId sender, io::NodeId reader, std::shared_ptr<BodyInTransit> transit)
+      : network_(network), sender_(std::move(sender)), reader_(std::move(reader)), transit_(std::move(transit)) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    const auto loan = loan_;
-    const auto body = loan->body;
+    const auto transit = transit_;
+    const auto body = transit->body;
     if (!body || !network_.streams(sender_, reader_)) {
       co_return make_error(ErrorCode::disconnected, "the peer " + sender_.value() + " cannot be reached any more");
     }
-    ++loan->reading;
+    ++transit->reading;
     auto got = co_await body->read(out);
-    --loan->reading;
+    --transit->reading;
     co_return got;
   }
 
@@ -38,7 +38,7 @@ class LinkedSource final : public io::ByteSource {
   const SimNetwork& network_;
   const io::NodeId sender_;
   const io::NodeId reader_;
-  const std::shared_ptr<SimLoan> loan_;
+  const std::shared_ptr<BodyInTransit> transit_;
 };
 
 SimNetwork::SimNetwork(World& world, NetworkOptions options) : options_(options), random_(world.seed(), "network") {}
@@ -60,30 +60,30 @@ io::Duration SimNetwork::draw_delay() {
                                       static_cast<std::uint64_t>(options_.max_delay.count())));
 }
 
-void SimNetwork::send(Journey journey) {
-  if (!connected(journey.from, journey.to)) {
-    journey.done.complete(make_error(ErrorCode::unavailable, "the peer " + journey.to.value() + " cannot be reached"));
+void SimNetwork::send(Message message) {
+  if (!connected(message.from, message.to)) {
+    message.done.complete(make_error(ErrorCode::unavailable, "the peer " + message.to.value() + " cannot be reached"));
     return;
   }
-  const bool twice = !journey.body && draw(options_.duplicate_per_mille);
+  const bool twice = !message.body && draw(options_.duplicate_per_mille);
   for (int i = 0; i < (twice ? 2 : 1); ++i) {
     if (draw(options_.drop_per_mille)) continue;
-    peers_.at(journey.to)->executor_.start_timer(draw_delay(), [this, journey] { deliver(journey); });
+    peers_.at(message.to)->executor_.start_timer(draw_delay(), [this, message] { deliver(message); });
   }
 }
 
-void SimNetwork::deliver(const Journey& journey) {
-  if (!connected(journey.from, journey.to) || loses(journey.from, journey.to)) return;
-  SimPeer& peer = *peers_.at(journey.to);
-  io::PeerRequest copy = journey.request;
-  if (journey.body) copy.body = peers_.at(journey.from)->lend(journey.body, journey.to);
-  peer.scope_.spawn("peer request", SimPeer::answer(&peer, journey.from, std::move(copy), journey.done));
+void SimNetwork::deliver(const Message& message) {
+  if (!connected(message.from, message.to) || loses(message.from, message.to)) return;
+  SimPeer& peer = *peers_.at(message.to);
+  io::PeerRequest copy = message.request;
+  if (message.body) copy.body = peers_.at(message.from)->open_body(message.body, message.to);
+  peer.scope_.spawn("peer request", SimPeer::answer(&peer, message.from, std::move(copy), message.done));
 }
 
 SimPeer::SimPeer(SimNetwork& network, io::NodeId self, io::Executor& executor)
     : network_(network), self_(std::move(self)), executor_(executor), scope_(executor) {
   const bool fresh = network_.peers_.emplace(self_, this).second;
-  HANSA_ASSERT(fresh, "two nodes of one name would answer for each other");
+  HANSA_ASSERT(fresh, "node ids must be unique");
 }
 
 SimPeer::~SimPeer() {
@@ -96,32 +96,32 @@ void SimPeer::serve(Handler handler) {
 
 io::Task<void> SimPeer::close() {
   co_await scope_.close();
-  for (const auto& one : loans_) {
-    const auto loan = one.lock();
-    if (!loan) continue;
-    loan->body.reset();
-    while (loan->reading > 0) {
+  for (const auto& one : bodies_in_transit_) {
+    const auto transit = one.lock();
+    if (!transit) continue;
+    transit->body.reset();
+    while (transit->reading > 0) {
       auto wait = io::wait_for<bool>([this](io::Completion<bool> done) -> io::Work {
-        executor_.start_timer(look_again, [done] { done.complete(true); });
-        return nullptr;  // a read that is under way ends by itself
+        executor_.start_timer(poll_interval, [done] { done.complete(true); });
+        return nullptr;  // The pending read finishes without being cancelled.
       });
       co_await wait;
     }
   }
 }
 
-std::shared_ptr<io::ByteSource> SimPeer::lend(std::shared_ptr<SimLoan> loan, const io::NodeId& reader) {
-  std::erase_if(loans_, [](const auto& one) { return one.expired(); });
-  loans_.push_back(loan);
-  return std::make_shared<LinkedSource>(network_, self_, reader, std::move(loan));
+std::shared_ptr<io::ByteSource> SimPeer::open_body(std::shared_ptr<BodyInTransit> transit, const io::NodeId& reader) {
+  std::erase_if(bodies_in_transit_, [](const auto& one) { return one.expired(); });
+  bodies_in_transit_.push_back(transit);
+  return std::make_shared<LinkedSource>(network_, self_, reader, std::move(transit));
 }
 
 io::Task<Result<io::PeerResponse>> SimPeer::call(io::NodeId to, io::PeerRequest request) {
   io::TimerId timer = 0;
-  std::shared_ptr<SimLoan> body;
-  if (request.body) body = std::make_shared<SimLoan>(SimLoan{.body = std::exchange(request.body, nullptr)});
+  std::shared_ptr<BodyInTransit> body;
+  if (request.body) body = std::make_shared<BodyInTransit>(BodyInTransit{.body = std::exchange(request.body, nullptr)});
   auto wait = io::wait_for<Result<io::PeerResponse>>([&](SimNetwork::Done done) -> io::Work {
-    timer = executor_.start_timer(network_.options_.answer_timeout, [done] {
+    timer = executor_.start_timer(network_.options_.response_timeout, [done] {
       done.complete(make_error(ErrorCode::ambiguous, "the peer did not answer; the request may have been served"));
     });
     network_.send({.from = self_, .to = to, .request = request, .body = body, .done = done});
@@ -138,11 +138,12 @@ io::Task<void> SimPeer::answer(SimPeer* self, io::NodeId from, io::PeerRequest r
   Result<io::PeerResponse> response = make_error(ErrorCode::unavailable, "the peer does not serve yet");
   if (self->handler_) response = co_await self->handler_(from, std::move(request));
   if (response && response->body) {
-    response->body = self->lend(std::make_shared<SimLoan>(SimLoan{.body = std::move(response->body)}), from);
+    response->body =
+        self->open_body(std::make_shared<BodyInTransit>(BodyInTransit{.body = std::move(response->body)}), from);
   }
   if (!network.connected(self->self_, from) || network.loses(self->self_, from)) co_return;
   if (network.draw(network.options_.drop_per_mille)) co_return;
-  // On the caller's executor: once sent, the answer does not need its sender any more.
+  // Use the caller's executor, because a response that was sent must arrive even if its sender stops.
   network.peers_.at(from)->executor_.start_timer(
       network.draw_delay(), [network = &network, sender = self->self_, from, done, kept = std::move(response)] {
         if (network->connected(sender, from)) done.complete(kept);

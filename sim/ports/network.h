@@ -1,16 +1,20 @@
-// SimNetwork: wires between the nodes of a world. Everything is drawn from the world's seed: each message is late by
-// a time of its own (so messages overtake each other), may be lost, and a request without a body may arrive twice.
+// SimNetwork connects the nodes of a world. Each message gets its own random delay, so messages can be reordered.
+// Messages may also be lost, and a request without a body may be delivered twice. All choices derive from the world's
+// seed.
 //
 //   SimNetwork network(world, {.drop_per_mille = 10});
 //   SimPeer one(network, io::NodeId("one"), executor_one);   // an io::PeerNetwork
 //   one.serve(handler);
 //   network.cut(a, b); network.isolate(a); network.heal();
-//   run(world, executor_one, one.close());                   // before it dies
+//   run(world, executor_one, one.close());                   // required before destruction
 //
-// What a caller is told: unavailable, if there is no way to the peer when the call is made (it was not delivered);
-// ambiguous, if no answer came within answer_timeout; cancelled; else what the handler said. Bodies are streamed: a
-// reader gets `disconnected` once the link is cut, the peer that sends is closed, or (of a request's body) the call has
-// ended; nothing reads them after that, however long the reader keeps its end.
+// A call returns the handler's result, or fails with
+// - ErrorCode::unavailable if the peer is unreachable when the call starts (the request was not delivered);
+// - ErrorCode::ambiguous if no response arrives within response_timeout;
+// - ErrorCode::cancelled if the caller is cancelled.
+//
+// Bodies are streamed. A read fails with ErrorCode::disconnected once the link is cut, the sender is closed or, for a
+// request body, the call has ended. After that the sender's source is never read again.
 #pragma once
 
 #include <cstdint>
@@ -30,13 +34,14 @@ namespace hansa::sim {
 struct NetworkOptions {
   io::Duration min_delay = std::chrono::microseconds(100);
   io::Duration max_delay = std::chrono::milliseconds(5);
-  std::uint64_t drop_per_mille = 0;       // of the messages, requests and answers alike
-  std::uint64_t duplicate_per_mille = 0;  // of the requests without a body; breaks "at most once" on purpose
-  io::Duration answer_timeout = std::chrono::seconds(30);
+  std::uint64_t drop_per_mille = 0;  // Applies to requests and responses.
+  // Applies to requests without a body. Deliberately violates at-most-once delivery.
+  std::uint64_t duplicate_per_mille = 0;
+  io::Duration response_timeout = std::chrono::seconds(30);
 };
 
 class SimPeer;
-struct SimLoan;  // a body on its way
+struct BodyInTransit;
 
 class SimNetwork {
  public:
@@ -45,31 +50,31 @@ class SimNetwork {
   SimNetwork& operator=(const SimNetwork&) = delete;
 
   void set(NetworkOptions options) { options_ = options; }
-  // No message passes between the two, in either direction.
+  // Blocks all messages between the two nodes.
   void cut(const io::NodeId& a, const io::NodeId& b) { cuts_.insert(std::minmax(a, b)); }
-  // Messages from one to the other are lost without a word; those of the other direction arrive.
+  // Silently drops messages in one direction only.
   void lose(const io::NodeId& from, const io::NodeId& to) { lossy_.emplace(from, to); }
-  // Nor between this one and anybody.
+  // Blocks all messages between this node and any other.
   void isolate(const io::NodeId& node) { isolated_.insert(node); }
-  // The last no more; what was cut one by one stays so.
+  // Undoes isolate(). Links blocked by cut() stay blocked.
   void readmit(const io::NodeId& node) { isolated_.erase(node); }
   void heal();
-  // Both are there and nothing lies between them.
+  // Returns true if both nodes exist and are neither isolated nor cut from each other.
   bool connected(const io::NodeId& a, const io::NodeId& b) const;
 
  private:
   friend class SimPeer;
   friend class LinkedSource;
   using Done = io::Completion<Result<io::PeerResponse>>;
-  struct Journey {
+  struct Message {
     io::NodeId from;
     io::NodeId to;
     io::PeerRequest request;
-    std::shared_ptr<SimLoan> body;
+    std::shared_ptr<BodyInTransit> body;
     Done done;
   };
-  void send(Journey journey);
-  void deliver(const Journey& journey);
+  void send(Message message);
+  void deliver(const Message& message);
   bool loses(const io::NodeId& from, const io::NodeId& to) const { return lossy_.contains({from, to}); }
   // A stream needs both directions.
   bool streams(const io::NodeId& a, const io::NodeId& b) const {
@@ -82,11 +87,11 @@ class SimNetwork {
   SimRandom random_;
   std::map<io::NodeId, SimPeer*> peers_;
   std::set<std::pair<io::NodeId, io::NodeId>> cuts_;
-  std::set<std::pair<io::NodeId, io::NodeId>> lossy_;  // from, to
+  std::set<std::pair<io::NodeId, io::NodeId>> lossy_;  // (from, to)
   std::set<io::NodeId> isolated_;
 };
 
-// One node's end. A node that starts again makes a new one of the same name.
+// The network endpoint of one node. A restarted node creates a new one with the same id.
 class SimPeer final : public io::PeerNetwork {
  public:
   SimPeer(SimNetwork& network, io::NodeId self, io::Executor& executor);
@@ -96,19 +101,19 @@ class SimPeer final : public io::PeerNetwork {
 
   io::Task<Result<io::PeerResponse>> call(io::NodeId to, io::PeerRequest request) override;
   void serve(Handler handler) override;
-  // Ends the handlers that run, and takes back the bodies that were sent; call before the end.
+  // Cancels running handlers and revokes the bodies being sent. Must be awaited before destruction.
   io::Task<void> close();
 
  private:
   friend class SimNetwork;
   static io::Task<void> answer(SimPeer* self, io::NodeId from, io::PeerRequest request, SimNetwork::Done done);
-  std::shared_ptr<io::ByteSource> lend(std::shared_ptr<SimLoan> loan, const io::NodeId& reader);
+  std::shared_ptr<io::ByteSource> open_body(std::shared_ptr<BodyInTransit> transit, const io::NodeId& reader);
 
   SimNetwork& network_;
   const io::NodeId self_;
   io::Executor& executor_;
   Handler handler_;
-  std::vector<std::weak_ptr<SimLoan>> loans_;
+  std::vector<std::weak_ptr<BodyInTransit>> bodies_in_transit_;
   io::TaskScope scope_;
 };
 

@@ -70,7 +70,7 @@ TEST_F(NetworkTest, ACallIsAnsweredAfterADelayBothWays) {
   EXPECT_LE(world.now(), 10ms);
 }
 
-TEST_F(NetworkTest, WithoutAWayTheCallIsRefusedAndNotDelivered) {
+TEST_F(NetworkTest, CallToAnUnreachablePeerIsRefusedAndNotDelivered) {
   network.cut(io::NodeId("two"), io::NodeId("one"));
   EXPECT_EQ(outcome("a"), "unavailable");
   network.heal();
@@ -79,11 +79,11 @@ TEST_F(NetworkTest, WithoutAWayTheCallIsRefusedAndNotDelivered) {
   network.heal();
   EXPECT_EQ(outcome("c"), "one said c");
   EXPECT_EQ(served, (std::map<std::string, int>{{"c", 1}}));
-  const auto nobody = run(world, executor_one, one.call(io::NodeId("three"), {}));
-  EXPECT_EQ(nobody.error().code, ErrorCode::unavailable);
+  const auto unknown_peer = run(world, executor_one, one.call(io::NodeId("three"), {}));
+  EXPECT_EQ(unknown_peer.error().code, ErrorCode::unavailable);
 }
 
-TEST_F(NetworkTest, ALostAnswerIsAmbiguousAndLostRequestsToo) {
+TEST_F(NetworkTest, LostRequestsAndResponsesAreAmbiguous) {
   network.set({.drop_per_mille = 300});
   int answered = 0;
   int lost_request = 0;
@@ -103,7 +103,7 @@ TEST_F(NetworkTest, ALostAnswerIsAmbiguousAndLostRequestsToo) {
   EXPECT_GT(lost_answer, 20);
 }
 
-TEST_F(NetworkTest, WhatIsLostInOneDirectionIsAmbiguousAndTheOtherDirectionArrives) {
+TEST_F(NetworkTest, OneWayLossIsAmbiguousAndAffectsOnlyThatDirection) {
   network.lose(io::NodeId("one"), io::NodeId("two"));
   EXPECT_EQ(outcome("a"), "ambiguous");
   EXPECT_EQ(served["a"], 0);
@@ -128,7 +128,7 @@ TEST_F(NetworkTest, ACutDuringTheCallLosesTheAnswer) {
   EXPECT_EQ(served["a"], 1);
 }
 
-TEST_F(NetworkTest, AnAnswerOnItsWayIsLostWhenTheLinkIsCut) {
+TEST_F(NetworkTest, ResponseInTransitIsLostWhenTheLinkIsCut) {
   network.set({.min_delay = 10ms, .max_delay = 10ms});
   executor_one.start_timer(15ms, [this] { network.isolate(io::NodeId("one")); });
   EXPECT_EQ(outcome("a"), "ambiguous");
@@ -142,8 +142,8 @@ TEST_F(NetworkTest, ABodyEndsWithAnErrorWhenTheLinkIsCut) {
   EXPECT_EQ(run(world, executor_one, read_all(answer->body)).error().code, ErrorCode::disconnected);
 }
 
-// What a body is made of belongs to its sender, who may be gone.
-TEST_F(NetworkTest, BodiesAreTakenBackWhenTheSenderClosesOrItsCallHasEnded) {
+// A body may refer to memory of its sender, which may no longer exist.
+TEST_F(NetworkTest, BodiesAreRevokedWhenTheSenderClosesOrTheCallEnds) {
   auto body = std::make_shared<StringSource>("bytes");
   const std::weak_ptr<StringSource> sent = body;
   std::shared_ptr<io::ByteSource> kept;
@@ -159,7 +159,7 @@ TEST_F(NetworkTest, BodiesAreTakenBackWhenTheSenderClosesOrItsCallHasEnded) {
   EXPECT_EQ(run(world, executor_one, read_all(answer->body)).error().code, ErrorCode::disconnected);
 }
 
-TEST_F(NetworkTest, WhoIsReadmittedIsReachedAgainWhereNothingElseIsCut) {
+TEST_F(NetworkTest, ReadmittedNodeIsReachableAgain) {
   network.isolate(io::NodeId("two"));
   network.readmit(io::NodeId("two"));
   EXPECT_EQ(outcome("a"), "one said a");

@@ -34,7 +34,7 @@ void SimRandom::fill(Bytes out) {
 }
 
 std::uint64_t SimRandom::between(std::uint64_t low, std::uint64_t high) {
-  HANSA_ASSERT(low <= high, "a range runs upwards");
+  HANSA_ASSERT(low <= high, "low must not exceed high");
   if (low == 0 && high == UINT64_MAX) return next();
   return low + below(high - low + 1);
 }

@@ -1,5 +1,6 @@
-// SimRandom: a stream of numbers that depends on its seed alone. Not fit for secrets. Thread-safe, so that it may
-// also feed code that runs on real threads (the order of draws is then the threads').
+// SimRandom is a deterministic pseudo-random stream that depends only on its seed. It is not suitable for secrets.
+//
+// Thread safety: all methods are thread-safe, but the order of draws then depends on thread scheduling.
 #pragma once
 
 #include <cstddef>
@@ -7,15 +8,15 @@
 #include <iterator>
 #include <string_view>
 
-#include "io/random.h"
 #include "base/mutex.h"
+#include "io/random.h"
 
 namespace hansa::sim {
 
-// Mixes the bits of a number so that near inputs give far outputs.
+// Scrambles the bits of a number, so that similar inputs give unrelated outputs.
 std::uint64_t mix(std::uint64_t value);
-// The seed of a stream with a name. Streams of different names do not disturb each other: a new consumer of one
-// leaves the others as they were.
+// Returns the seed of a named stream. Streams are independent, so extra draws from one do not change the others.
+// Changing a name changes every run that uses the stream, which invalidates sim/regressions.txt.
 std::uint64_t derive_seed(std::uint64_t seed, std::string_view name);
 
 class SimRandom final : public io::Random {
@@ -24,9 +25,9 @@ class SimRandom final : public io::Random {
   SimRandom(std::uint64_t seed, std::string_view name) : state_(derive_seed(seed, name)) {}
 
   void fill(Bytes out) override;
-  // True once in `n` draws, on average. REQUIRES: n > 0.
+  // Returns true with probability 1/n. REQUIRES: n > 0.
   bool one_in(std::uint64_t n) { return below(n) == 0; }
-  // Uniform in [low, high].
+  // Returns a uniformly distributed number in [low, high].
   std::uint64_t between(std::uint64_t low, std::uint64_t high);
 
  private:
@@ -34,7 +35,7 @@ class SimRandom final : public io::Random {
   std::uint64_t state_;
 };
 
-// An element of what is not empty.
+// Returns a random element. REQUIRES: `elements` is not empty.
 template <class Elements>
 const auto& drawn_from(const Elements& elements, SimRandom& random) {
   return *std::next(elements.begin(), static_cast<std::ptrdiff_t>(random.below(elements.size())));

@@ -7,7 +7,7 @@ namespace hansa::sim {
 World::World(WorldOptions options) : options_(options), random_(options.seed, "world"), trace_(mix(options.seed)) {}
 
 World::~World() {
-  HANSA_ASSERT(running_ == nullptr, "a world does not end inside one of its events");
+  HANSA_ASSERT(running_ == nullptr, "a world must not be destroyed by one of its events");
 }
 
 std::uint64_t World::add(SimExecutor& executor, Kind kind, io::Duration delay, io::Work work) {
@@ -34,7 +34,7 @@ void World::cancel(std::uint64_t id) {
 }
 
 void World::forget(SimExecutor& executor) {
-  // What the dropped work holds may call back here when it dies, so it dies after the queues are in order.
+  // Destructors of the dropped work may call back into the world, so they run after the queues are consistent.
   std::deque<Event> dropped;
   std::deque<Event> kept;
   for (auto& event : ready_) (event.executor == &executor ? dropped : kept).push_back(std::move(event));
@@ -85,7 +85,8 @@ bool World::step_until(io::Duration end) {
       execute(std::move(event));
       return true;
     }
-    // Later events of this executor come by here too, so their order stays. The id stays valid for cancel().
+    // Later events of this executor are deferred in the same way, which keeps their order. The id stays valid for
+    // cancel().
     const Key key{until, event.id};
     due_.emplace(event.id, until);
     later_.emplace(key, std::move(event));
@@ -94,7 +95,7 @@ bool World::step_until(io::Duration end) {
 
 void World::execute(Event event) {
   ++events_;
-  HANSA_ASSERT(events_ <= options_.max_events, "the world never comes to rest (WorldOptions::max_events)");
+  HANSA_ASSERT(events_ <= options_.max_events, "the world never becomes idle (WorldOptions::max_events exceeded)");
   const auto kind = static_cast<std::uint64_t>(event.kind);
   trace_ = mix(trace_ ^ mix(static_cast<std::uint64_t>(now_.count())) ^ mix(event.id * 4 + kind) ^ event.executor->id_);
   running_ = event.executor;
@@ -145,7 +146,7 @@ SimExecutor::~SimExecutor() {
 }
 
 void SimExecutor::post(io::Work work) {
-  // What blocking work posts is seen once that work has taken its time.
+  // Work posted by blocking work is delayed by the time charged to that work.
   world_.add(*this, World::Kind::posted, world_.charged_, std::move(work));
 }
 
@@ -172,12 +173,12 @@ void SimExecutor::pause(io::Duration duration) {
 }
 
 void SimExecutor::pause_after(std::uint64_t events, io::Duration duration) {
-  HANSA_ASSERT(events > 0, "a pause that is to come");
+  HANSA_ASSERT(events > 0, "the number of events before a pause must be positive");
   events_to_pause_ = events;
   next_pause_ = duration;
 }
 
-io::Duration SimExecutor::end_of_pauses() {
+io::Duration SimExecutor::cancel_scheduled_pause() {
   events_to_pause_ = 0;
   return paused_until_;
 }
@@ -190,7 +191,7 @@ void run(World& world, io::Executor& executor, io::Task<void> task) {
   io::TaskScope scope(executor);
   scope.spawn("sim::run", std::move(task));
   const bool ended = world.run_until([&scope] { return scope.running() == 0; });
-  HANSA_ASSERT(ended, "the world came to rest, but the task waits for something that never comes");
+  HANSA_ASSERT(ended, "the task is still waiting, but no events are left");
 }
 
 }  // namespace hansa::sim

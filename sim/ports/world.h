@@ -1,5 +1,6 @@
-// World: a whole cluster in one thread. It owns the virtual time and runs every event (posted work, timers, blocking
-// work) one after the other; the seed alone decides what happens, so a run can be repeated exactly.
+// World is a deterministic discrete-event scheduler that runs a whole cluster in one thread. It owns the virtual time
+// and runs all events (posted work, timers and blocking work) one at a time. The seed determines everything, so a run
+// can be repeated exactly.
 //
 //   World world({.seed = 7, .order = Order::between_executors});
 //   SimExecutor executor(world, "node-1");        // one per node; an io::Executor
@@ -10,9 +11,10 @@
 //   world.run_for(10min);                         // everything that happens in the next ten minutes
 //   EXPECT_EQ(world.trace(), other.trace());      // same seed, same events
 //
-// Blocking work runs after a drawn delay, and what it completes resumes after the time that its disk calls took.
-// An executor can be paused: a node that stops between any two of its events (S6).
-// Only one thread may touch a world and what lives in it.
+// Blocking work starts after a random delay, and its continuation is further delayed by the duration of its disk calls.
+// An executor can be paused, to model a process that stalls between any two events.
+//
+// Thread safety: a world and everything in it must be used from a single thread.
 #pragma once
 
 #include <coroutine>
@@ -34,18 +36,19 @@
 
 namespace hansa::sim {
 
-// Which of the events that could run now runs next.
+// Selects how the next event is chosen among those that are ready.
 enum class Order : std::uint8_t {
-  posted,             // in the order of posting
-  between_executors,  // drawn, but each executor's own events stay in order (all that io/executor.h promises)
-  any,                // drawn: also orders that only several threads could produce
+  posted,             // In the order of posting.
+  between_executors,  // Randomly, but in order within each executor, which is all that io/executor.h guarantees.
+  any,                // Randomly, including orders that only several threads could produce.
 };
 
 struct WorldOptions {
   std::uint64_t seed = 1;
   Order order = Order::posted;
-  io::Duration max_blocking_delay = std::chrono::milliseconds(2);  // before blocking work runs; drawn from 0 to this
-  std::uint64_t max_events = 50'000'000;                           // more in one life means that it never rests
+  // Upper bound of the random delay before blocking work.
+  io::Duration max_blocking_delay = std::chrono::milliseconds(2);
+  std::uint64_t max_events = 50'000'000;  // Exceeding this aborts the run as a livelock.
 };
 
 class SimExecutor;
@@ -62,23 +65,25 @@ class World {
   std::uint64_t random_seed(std::string_view name) const { return derive_seed(options_.seed, name); }
   SimRandom random(std::string_view name) const { return SimRandom(options_.seed, name); }
 
-  // Runs one event, moving time on if nothing is ready; false: nothing is left at all.
+  // Runs one event, advancing time if none is ready. Returns false if no events are left.
   bool step() { return step_until(io::Duration::max()); }
-  // Until nothing is left, timers included. Endless loops of timers never rest: use run_for or run_until.
+  // Runs until no events or timers are left. Use run_for() or run_until() if there are periodic timers.
   void run_until_idle();
-  // Until `done()` holds (checked before each event) or `limit` has passed; whether it holds.
+  // Runs until `done()` is true, which is checked before each event, or until `limit` has passed. Returns false in the
+  // latter case or if no events are left.
   bool run_until(const std::function<bool()>& done, io::Duration limit = std::chrono::hours(24 * 365));
-  // All events of the next `duration`; time has then moved by exactly that.
+  // Runs all events of the next `duration` and advances time by exactly that much.
   void run_for(io::Duration duration);
 
-  // A number that depends on every event run so far and on every note.
+  // Returns a hash of all events run so far and of all texts passed to note().
   std::uint64_t trace() const { return trace_; }
   void note(std::string_view text);
   std::uint64_t events() const { return events_; }
 
-  // For simulated devices: the blocking work that is running takes this much longer. Nothing outside such work.
+  // Adds `time` to the duration of the running blocking work. Does nothing outside blocking work. Used by simulated
+  // devices.
   void charge(io::Duration time);
-  // Blocking work is running, or no event at all (start-up).
+  // Returns true inside blocking work or outside any event.
   bool may_block() const { return running_ == nullptr || in_blocking_; }
 
  private:
@@ -96,7 +101,7 @@ class World {
   void cancel(std::uint64_t id);
   void forget(SimExecutor& executor);
   void collect_due();
-  // One event that is due no later than `end`; false: there is none.
+  // Runs one event that is due no later than `end`. Returns false if there is none.
   bool step_until(io::Duration end);
   Event take_ready();
   void execute(Event event);
@@ -106,7 +111,7 @@ class World {
   io::Duration now_{};
   std::deque<Event> ready_;
   std::map<Key, Event> later_;
-  std::unordered_map<std::uint64_t, io::Duration> due_;  // of the events in later_
+  std::unordered_map<std::uint64_t, io::Duration> due_;  // Due times of the events in later_.
   std::uint64_t last_id_ = 0;
   std::uint64_t last_executor_ = 0;
   std::uint64_t events_ = 0;
@@ -116,7 +121,7 @@ class World {
   io::Duration charged_{};
 };
 
-// The executor of one node. Work that is left when it dies is dropped with it.
+// The executor of one node. Destroying it drops its pending work.
 class SimExecutor final : public io::Executor {
  public:
   SimExecutor(World& world, std::string_view name);
@@ -130,12 +135,12 @@ class SimExecutor final : public io::Executor {
   void run_blocking(io::Pool pool, io::Work work) override;
   bool on_this_thread() const override;
 
-  // None of this node's events runs for that long; they wait in their order.
+  // Delays all events of this executor for `duration`, keeping their order.
   void pause(io::Duration duration);
-  // The same after so many of its events, also amidst those that are due at one moment. REQUIRES: events > 0.
+  // Starts a pause after `events` more events, even between events due at the same time. REQUIRES: events > 0.
   void pause_after(std::uint64_t events, io::Duration duration);
-  // No pause is to come any more. When the present one ends; a time that has passed: there is none.
-  io::Duration end_of_pauses();
+  // Cancels a pause scheduled by pause_after(). Returns the end of the current pause, or a past time if there is none.
+  io::Duration cancel_scheduled_pause();
 
  private:
   friend class World;
@@ -145,7 +150,7 @@ class SimExecutor final : public io::Executor {
   void count_event();
 
   io::Duration paused_until_{};
-  std::uint64_t events_to_pause_ = 0;  // 0: none is counted
+  std::uint64_t events_to_pause_ = 0;  // 0 if no pause is scheduled.
   io::Duration next_pause_{};
 };
 
@@ -156,14 +161,14 @@ io::Task<void> keep_result(io::Task<T> task, std::optional<T>* out) {
 }
 }  // namespace detail
 
-// Runs a task to its end, and with it the world. Fails an assertion if the world comes to rest without that end.
+// Runs the world until the task finishes and returns its result. Aborts if the task never finishes.
 template <class T>
 T run(World& world, io::Executor& executor, io::Task<T> task) {
   std::optional<T> out;
   io::TaskScope scope(executor);
   scope.spawn("sim::run", detail::keep_result(std::move(task), &out));
   world.run_until([&scope] { return scope.running() == 0; });
-  HANSA_ASSERT(out.has_value(), "the world came to rest, but the task waits for something that never comes");
+  HANSA_ASSERT(out.has_value(), "the task is still waiting, but no events are left");
   return std::move(*out);
 }
 void run(World& world, io::Executor& executor, io::Task<void> task);

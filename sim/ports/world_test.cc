@@ -1,4 +1,4 @@
-// The world itself: virtual time, drawn order, repeatability, pauses.
+// Tests for World: virtual time, event order, determinism and pauses.
 #include <gtest/gtest.h>
 
 #include <set>
@@ -19,7 +19,7 @@ TEST(World, SleepsTakeVirtualTimeOnly) {
   EXPECT_EQ(world.now(), 1000h);
 }
 
-TEST(World, RunForMovesTimeByExactlyThatAndRunsWhatIsDue) {
+TEST(World, RunForAdvancesTimeExactlyAndRunsDueEvents) {
   World world;
   SimExecutor executor(world, "node");
   std::string seen;
@@ -54,12 +54,12 @@ io::Task<void> chatter(std::string* seen, char name) {
   }
 }
 
-struct Story {
+struct RunResult {
   std::string seen;
   std::uint64_t trace;
 };
 
-Story run_three_nodes(WorldOptions options) {
+RunResult run_three_nodes(WorldOptions options) {
   World world(options);
   std::string seen;
   {
@@ -82,8 +82,8 @@ TEST(World, TheSameSeedGivesTheSameRunAndAnotherSeedAnother) {
   std::set<std::string> orders;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     const WorldOptions options{.seed = seed, .order = Order::any};
-    const Story first = run_three_nodes(options);
-    const Story again = run_three_nodes(options);
+    const RunResult first = run_three_nodes(options);
+    const RunResult again = run_three_nodes(options);
     EXPECT_EQ(first.trace, again.trace);
     EXPECT_EQ(first.seen, again.seen);
     traces.insert(first.trace);
@@ -142,7 +142,7 @@ TEST(World, OrderAnyAlsoBreaksTheOrderOfOneExecutor) {
   EXPECT_TRUE(broken);
 }
 
-TEST(World, APausedNodeStandsStillWhileOthersGoOn) {
+TEST(World, PausedExecutorWaitsWhileOthersRun) {
   World world;
   SimExecutor a(world, "a");
   SimExecutor b(world, "b");
@@ -161,7 +161,7 @@ TEST(World, APausedNodeStandsStillWhileOthersGoOn) {
   EXPECT_EQ(seen, "b12");
 }
 
-TEST(World, BlockingWorkWaitsForADrawnDelay) {
+TEST(World, BlockingWorkStartsAfterARandomDelay) {
   std::set<io::Duration> delays;
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     World world({.seed = seed, .max_blocking_delay = 5ms});
@@ -187,15 +187,15 @@ TEST(World, WorkOfADeadExecutorIsDropped) {
   EXPECT_FALSE(world.step());
 }
 
-TEST(World, AWorldThatNeverRestsIsFoundOut) {
+TEST(World, ExceedingMaxEventsAborts) {
   World world({.max_events = 1000});
   SimExecutor executor(world, "node");
   std::function<void()> again = [&] { executor.start_timer(1s, [&] { again(); }); };
   again();
-  EXPECT_DEATH(world.run_until_idle(), "never comes to rest");
+  EXPECT_DEATH(world.run_until_idle(), "never becomes idle");
 }
 
-TEST(World, APauseCanBeginBetweenTwoEventsOfOneMoment) {
+TEST(World, PauseCanStartBetweenSimultaneousEvents) {
   World world;
   SimExecutor one(world, "one");
   SimExecutor other(world, "other");

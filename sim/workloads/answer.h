@@ -1,5 +1,5 @@
-// What a request to a member of a cluster came to: nothing, when it was cut off and may have happened or not, a result,
-// or an error that may say that nothing happened.
+// Answer is the outcome of a request to a cluster member: a result, an error, or nullopt if there was no response.
+// Without a response, the request may or may not have taken effect.
 #pragma once
 
 #include <optional>
@@ -12,7 +12,7 @@ namespace hansa::sim {
 template <class T>
 using Answer = std::optional<Result<T>>;
 
-// An error that says that nothing happened.
+// Returns true if the error guarantees that the request had no effect.
 inline bool is_refusal(const Error& error) {
   switch (error.code) {
     case ErrorCode::invalid:
@@ -28,7 +28,7 @@ inline bool is_refusal(const Error& error) {
 }
 
 template <class T>
-bool happened(const Answer<T>& answer) {
+bool succeeded(const Answer<T>& answer) {
   return answer && answer->has_value();
 }
 template <class T>
@@ -36,7 +36,7 @@ bool refused(const Answer<T>& answer) {
   return answer && !answer->has_value() && is_refusal(answer->error());
 }
 template <class T>
-bool is(const Answer<T>& answer, ErrorCode code) {
+bool failed_with(const Answer<T>& answer, ErrorCode code) {
   return answer && !answer->has_value() && answer->error().code == code;
 }
 

@@ -1,13 +1,14 @@
-// Blobs that clients push, mount from one repository to another, delete and look at, all at once, without a manifest.
-// What is told of each is a history: once its deletion was acknowledged, no member shows it until it is brought again
-// (P8). That it is not there is said of much else too: of what was collected, and to whoever may push of bytes that
-// nobody can give at the moment, so that they are uploaded again. So it counts for nothing.
+// Concurrent pushes, mounts, deletes and HEADs of loose blobs, which no manifest references. Each blob has a history,
+// which checks that after an acknowledged delete no member reports the blob until it is pushed or mounted again (P8).
+//
+// A "not found" response is not recorded. It is also correct for a blob that was garbage-collected, and a client with
+// push permission gets it for a blob whose bytes are temporarily unavailable, so that it uploads them again.
 #include "sim/workloads/cluster_push_pull.h"
 
 namespace hansa::sim {
 namespace {
 
-constexpr std::uint64_t contents = 3;
+constexpr std::uint64_t loose_blob_count = 3;
 
 std::string content_of(std::uint64_t number) {
   return "passed on, number " + std::to_string(number);
@@ -15,13 +16,13 @@ std::string content_of(std::uint64_t number) {
 
 }  // namespace
 
-std::vector<oci::RepositoryName> ClusterPushPull::passing() {
+std::vector<oci::RepositoryName> ClusterPushPull::loose_blob_repositories() {
   return {*oci::RepositoryName::parse("team/from"), *oci::RepositoryName::parse("team/to")};
 }
 
-std::set<oci::Digest> ClusterPushPull::passed() {
+std::set<oci::Digest> ClusterPushPull::loose_blob_digests() {
   std::set<oci::Digest> out;
-  for (std::uint64_t i = 0; i < contents; ++i) out.insert(sha256(content_of(i)));
+  for (std::uint64_t i = 0; i < loose_blob_count; ++i) out.insert(sha256(content_of(i)));
   return out;
 }
 
@@ -29,76 +30,77 @@ History& ClusterPushPull::blob_history(const oci::RepositoryName& repository, co
   return blobs_.try_emplace(repository.text() + "@" + digest.text()).first->second;
 }
 
-io::Task<void> ClusterPushPull::pass_on(Client& client) {
-  const auto repository = passing()[client.random.below(passing().size())];
-  const std::string content = content_of(client.random.below(contents));
+io::Task<void> ClusterPushPull::loose_blob_operation(Client& client) {
+  const auto repository = loose_blob_repositories()[client.random.below(loose_blob_repositories().size())];
+  const std::string content = content_of(client.random.below(loose_blob_count));
   switch (client.random.below(5)) {
     case 0:
-    case 1: co_await bring_blob(client, repository, content, false); break;
-    case 2: co_await bring_blob(client, repository, content, true); break;
+    case 1: co_await add_loose_blob(client, repository, content, false); break;
+    case 2: co_await add_loose_blob(client, repository, content, true); break;
     case 3: co_await delete_blob(client, repository, sha256(content)); break;
-    default: co_await look_at_blob(client, draw_member(client), repository, sha256(content)); break;
+    default: co_await head_loose_blob(client, draw_member(client), repository, sha256(content)); break;
   }
 }
 
-io::Task<void> ClusterPushPull::bring_blob(Client& client, oci::RepositoryName repository, std::string content,
-                                           bool by_mount) {
-  const auto who = access(client);
+io::Task<void> ClusterPushPull::add_loose_blob(Client& client, oci::RepositoryName repository, std::string content,
+                                               bool by_mount) {
+  const auto credentials = access(client);
   const auto digest = sha256(content);
   const std::size_t member = draw_member(client);
   const auto began = world_.now();
   Answer<bool> answer;
   if (by_mount) {
-    Use<bool> mount = [who, repository, digest](registry::Registry& registry) {
-      return registry.mount_blob(who, repository, digest, std::nullopt);
+    Request<bool> mount = [credentials, repository, digest](registry::Registry& registry) {
+      return registry.mount_blob(credentials, repository, digest, std::nullopt);
     };
-    answer = co_await cluster_.ask<Result<bool>>(member, std::move(mount));
-    if (answer && *answer && !**answer) co_return;  // nobody has it
+    answer = co_await cluster_.call<Result<bool>>(member, std::move(mount));
+    if (answer && *answer && !**answer) co_return;  // No repository has the blob.
   } else {
     const auto kept = std::make_shared<std::string>(std::move(content));
     const auto bytes = std::make_shared<io::MemorySource>(as_bytes(*kept));
-    Use<void> push = [who, repository, digest, bytes, kept](registry::Registry& registry) {
-      return registry.push_blob(who, repository, digest, *bytes);
+    Request<void> push = [credentials, repository, digest, bytes, kept](registry::Registry& registry) {
+      return registry.push_blob(credentials, repository, digest, *bytes);
     };
-    const auto pushed = co_await cluster_.ask<Result<void>>(member, std::move(push));
+    const auto pushed = co_await cluster_.call<Result<void>>(member, std::move(push));
     if (pushed && *pushed) answer = Result<bool>(true);
     if (pushed && !*pushed) answer = Result<bool>(pushed->error());
   }
   if (refused(answer)) co_return;
-  write_down(blob_history(repository, digest), client, member, Operation::Kind::write, std::string(there), began,
-             happened(answer));
+  record_operation(blob_history(repository, digest), client, member, Operation::Kind::write, std::string(present),
+                   began, succeeded(answer));
 }
 
 io::Task<void> ClusterPushPull::delete_blob(Client& client, oci::RepositoryName repository, oci::Digest digest) {
   const std::size_t member = draw_member(client);
   const auto began = world_.now();
-  Use<void> remove = [who = access(client), repository, digest](registry::Registry& registry) {
-    return registry.delete_blob(who, repository, digest);
+  Request<void> remove = [credentials = access(client), repository, digest](registry::Registry& registry) {
+    return registry.delete_blob(credentials, repository, digest);
   };
-  const auto answer = co_await cluster_.ask<Result<void>>(member, std::move(remove));
-  if (is(answer, ErrorCode::not_found)) co_return;
+  const auto answer = co_await cluster_.call<Result<void>>(member, std::move(remove));
+  if (failed_with(answer, ErrorCode::not_found)) co_return;
   if (refused(answer)) {
-    violation(client.who(member) + ": what no manifest names cannot be deleted: " + describe(answer->error()));
+    violation(client.label(member) + ": the DELETE of an unreferenced blob was rejected: " + describe(answer->error()));
     co_return;
   }
-  write_down(blob_history(repository, digest), client, member, Operation::Kind::erase, std::string(there), began,
-             happened(answer));
+  record_operation(blob_history(repository, digest), client, member, Operation::Kind::erase, std::string(present),
+                   began, succeeded(answer));
 }
 
-io::Task<void> ClusterPushPull::look_at_blob(Client& client, std::size_t member, oci::RepositoryName repository,
-                                             oci::Digest digest) {
+io::Task<void> ClusterPushPull::head_loose_blob(Client& client, std::size_t member, oci::RepositoryName repository,
+                                                oci::Digest digest) {
   const auto began = world_.now();
-  Use<registry::BlobHead> head = [who = access(client), repository, digest](registry::Registry& registry) {
-    return registry.head_blob(who, repository, digest);
+  Request<registry::BlobHead> head = [credentials = access(client), repository, digest](registry::Registry& registry) {
+    return registry.head_blob(credentials, repository, digest);
   };
-  const auto answer = co_await cluster_.ask<Result<registry::BlobHead>>(member, std::move(head));
-  if (!happened(answer) || (*answer)->stale) co_return;
-  write_down(blob_history(repository, digest), client, member, Operation::Kind::read, std::string(there), began, true);
+  const auto answer = co_await cluster_.call<Result<registry::BlobHead>>(member, std::move(head));
+  if (!succeeded(answer) || (*answer)->stale) co_return;
+  record_operation(blob_history(repository, digest), client, member, Operation::Kind::read, std::string(present), began,
+                   true);
 }
 
-io::Task<void> ClusterPushPull::look_at_passed(Client& client, std::size_t member) {
-  for (const auto& repository : passing()) {
-    for (const auto& digest : passed()) co_await look_at_blob(client, member, repository, digest);
+io::Task<void> ClusterPushPull::head_all_loose_blobs(Client& client, std::size_t member) {
+  for (const auto& repository : loose_blob_repositories()) {
+    for (const auto& digest : loose_blob_digests()) co_await head_loose_blob(client, member, repository, digest);
   }
 }
 

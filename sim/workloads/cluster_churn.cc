@@ -1,17 +1,18 @@
-// Machines that come and go: lost with their disks, set back to a copy, drained; bits that turn; and the operator.
+// Membership churn (members that join, are drained, stay down, lose their disk or have it rolled back), blob
+// corruption, and the simulated operator.
 #include "blob/disk/blob_paths.h"
 #include "sim/workloads/cluster_push_pull.h"
 
 namespace hansa::sim {
 namespace {
 
-constexpr io::Duration try_again = std::chrono::milliseconds(300);  // of the operator
-constexpr std::uint64_t scrub_seldom = 30;                          // of these times
+constexpr io::Duration operator_interval = std::chrono::milliseconds(300);  // Between the operator's rounds.
+constexpr std::uint64_t scrub_one_in = 30;                                  // One round in this many runs a scrub.
 
 }  // namespace
 
-// It comes back when all others have forgotten what happened meanwhile: tombstones have ended, etcd has no history of it.
-void ClusterPushPull::stay_away() {
+// Keeps the absent member down until the tombstones have expired and etcd has compacted the history that it missed.
+void ClusterPushPull::extend_absence() {
   constexpr int graces = 3;
   if (churn_ != Churn::away || !churned_) return;
   world_.run_for(graces * grace_);
@@ -19,43 +20,43 @@ void ClusterPushPull::stay_away() {
   world_.run_for(std::chrono::seconds(1));
 }
 
-// At most one member in a run loses what its disk had: two copies of everything are all that is promised (P5).
-void ClusterPushPull::disturb_machines() {
+// At most one member per run loses data, because only two replicas are guaranteed (P5).
+void ClusterPushPull::inject_churn() {
   if (churn_ == Churn::none || cluster_.size() < 2) return;
   if (churn_ == Churn::drained) {
-    if (!churned_ && cluster_.size() > 2 && of_machines_.one_in(3)) {
-      churned_ = of_machines_.below(cluster_.size());
+    if (!churned_ && cluster_.size() > 2 && churn_random_.one_in(3)) {
+      churned_ = churn_random_.below(cluster_.size());
       to_drain_ = cluster_.id(*churned_).value();
     }
     replace_drained();
     return;
   }
   if (churn_ == Churn::joining) {
-    if (joined_ || !churned_ || !of_machines_.one_in(3)) return;
+    if (joined_ || !churned_ || !churn_random_.one_in(3)) return;
     joined_ = true;
     cluster_.start(*churned_);
     return;
   }
   if (churn_ == Churn::away) {
-    if (churned_ || !of_machines_.one_in(3)) return;
-    churned_ = of_machines_.below(cluster_.size());
+    if (churned_ || !churn_random_.one_in(3)) return;
+    churned_ = churn_random_.below(cluster_.size());
     if (!cluster_.running(*churned_)) return;
     ++crashes_;
     cluster_.kill(*churned_, Loss::unsynced);
     return;
   }
-  if (losses_ > 0 || !of_machines_.one_in(3)) return;
+  if (losses_ > 0 || !churn_random_.one_in(3)) return;
   if (churn_ == Churn::lost) {
-    lose_machine(of_machines_.below(cluster_.size()));
+    lose_machine(churn_random_.below(cluster_.size()));
   } else if (!churned_) {
-    churned_ = of_machines_.below(cluster_.size());
+    churned_ = churn_random_.below(cluster_.size());
     image_ = cluster_.disk(*churned_).image();
   } else {
-    set_back_disk(*churned_);
+    roll_back_member(*churned_);
   }
 }
 
-// With what its disk had.
+// Stops a member whose data is about to be lost.
 void ClusterPushPull::switch_off(std::size_t member) {
   ++losses_;
   loss_at_ = world_.now();
@@ -70,28 +71,28 @@ void ClusterPushPull::lose_machine(std::size_t member) {
   cluster_.start(member);
 }
 
-void ClusterPushPull::set_back_disk(std::size_t member) {
+void ClusterPushPull::roll_back_member(std::size_t member) {
   switch_off(member);
-  cluster_.log(member).info("the disk is set back");
-  cluster_.set_back(member, std::move(image_));
+  cluster_.log(member).info("rolling back the disk");
+  cluster_.roll_back_disk(member, std::move(image_));
   cluster_.start(member);
 }
 
-bool ClusterPushPull::was_set_back(std::size_t member) const {
-  return churn_ == Churn::set_back && losses_ > 0 && churned_ == member;
+bool ClusterPushPull::was_rolled_back(std::size_t member) const {
+  return churn_ == Churn::rolled_back && losses_ > 0 && churned_ == member;
 }
 
-// One copy of a blob, while its member is down; nothing else may take the other copy in such a run.
-void ClusterPushPull::let_rot(std::size_t member) {
-  if (!options_.rot || (churn_ != Churn::none && churn_ != Churn::drained) || !of_machines_.one_in(2)) return;
+// Corrupts one replica of a blob while its member is down. Skipped in runs whose churn could destroy the other replica.
+void ClusterPushPull::corrupt_blob(std::size_t member) {
+  if (!options_.corruption || (churn_ != Churn::none && churn_ != Churn::drained) || !churn_random_.one_in(2)) return;
   for (const auto& [id, image] : images_) {
     for (const auto& [digest, content] : image.blobs) {
-      if (cluster_.copies_of(digest) < 2 || !cluster_.has_file(member, digest) || rotten_.contains(digest) ||
-          !of_machines_.one_in(3))
+      if (cluster_.replica_count(digest) < 2 || !cluster_.has_file(member, digest) || corrupted_.contains(digest) ||
+          !churn_random_.one_in(3))
         continue;
-      rotten_.insert(digest);
-      cluster_.disk(member).flip(SimCluster::file_of(digest), of_machines_.below(content.size()));
-      cluster_.log(member).info("a bit turns", {{"digest", digest.text()}});
+      corrupted_.insert(digest);
+      cluster_.disk(member).flip(SimCluster::file_of(digest), churn_random_.below(content.size()));
+      cluster_.log(member).info("corrupted a blob", {{"digest", digest.text()}});
       return;
     }
   }
@@ -101,52 +102,52 @@ void ClusterPushPull::let_rot(std::size_t member) {
 
 io::Task<void> ClusterPushPull::operate(Client& client) {
   while (working_ || !to_forget_.empty() || !to_drain_.empty()) {
-    auto slept = co_await io::sleep_for(try_again);
+    auto slept = co_await io::sleep_for(operator_interval);
     if (!slept) co_return;
-    if (of_blobs_.one_in(scrub_seldom)) {
+    if (blob_random_.one_in(scrub_one_in)) {
       std::function<io::Task<Result<blob::ScrubReport>>(node::Node&)> scrub = [](node::Node& node) {
         return node.scrub(nullptr, 0);
       };
-      co_await cluster_.ask_node<Result<blob::ScrubReport>>(draw_member(client), std::move(scrub));
+      co_await cluster_.call_node<Result<blob::ScrubReport>>(draw_member(client), std::move(scrub));
     }
     if (!to_forget_.empty()) {
-      const bool done = co_await ask_for(client, "forget", to_forget_.front());
+      const bool done = co_await run_operator_command(client, "forget", to_forget_.front());
       if (done) to_forget_.pop_front();
     }
     if (!to_drain_.empty()) {
-      const bool done = co_await ask_for(client, "drain", to_drain_);
+      const bool done = co_await run_operator_command(client, "drain", to_drain_);
       if (done) to_drain_.clear();
     }
   }
 }
 
-io::Task<bool> ClusterPushPull::ask_for(Client& client, std::string verb, std::string id) {
+io::Task<bool> ClusterPushPull::run_operator_command(Client& client, std::string verb, std::string id) {
   const std::size_t member = draw_member(client);
-  std::function<io::Task<Result<std::string>>(node::Node&)> use = [verb, id](node::Node& node) {
+  std::function<io::Task<Result<std::string>>(node::Node&)> action = [verb, id](node::Node& node) {
     return node.cluster_operation(verb, id);
   };
-  const auto answer = co_await cluster_.ask_node<Result<std::string>>(member, std::move(use));
+  const auto answer = co_await cluster_.call_node<Result<std::string>>(member, std::move(action));
   if (!answer) co_return false;
-  cluster_.log(member).info(verb, {{"member", id}, {"answer", *answer ? **answer : describe(answer->error())}});
-  // Done before, but the answer was lost; or it never took part.
+  cluster_.log(member).info(verb, {{"node", id}, {"result", *answer ? **answer : describe(answer->error())}});
+  // not_found means that an earlier attempt succeeded but its response was lost, or that the member never registered.
   co_return answer->has_value() || answer->error().code == ErrorCode::not_found;
 }
 
-// Whether the drain that the operator was promised has ended. A restored etcd may have forgotten it.
+// Returns true once the acknowledged drain has ended. A restored etcd may have no record of it.
 bool ClusterPushPull::has_left(const std::string& id) {
   if (!to_drain_.empty()) return false;
   const auto& keys = cluster_.etcd().state().keys;
   const auto found = keys.find(std::string(etcd_prefix) + catalog::keys::node(id));
   if (found == keys.end()) return true;
   const auto node = catalog::decode_node(found->second.value);
-  return !node || node->state != "draining";
+  return !node || node->state != catalog::NodeState::draining;
 }
 
-// What was drained is switched off once it is gone, and a new machine comes. True: nothing is left to do.
+// Replaces the drained member with a new machine once it has left. Returns true if there is nothing left to do.
 bool ClusterPushPull::replace_drained() {
   if (churn_ != Churn::drained || !churned_ || losses_ > 0) return true;
   if (!has_left(cluster_.id(*churned_).value())) return false;
-  check_copies_without(*churned_);
+  check_replicas_without(*churned_);
   lose_machine(*churned_);
   return true;
 }

@@ -1,11 +1,11 @@
-// Things that clients attach to images, and lists, of referrers and of tags. A list passes a barrier as a read of one
-// thing does: what it shows, and what it does not, is an answer about each thing that it could show (P3).
+// Referrers and listings. A listing passes a barrier like any other read, so it is recorded as a read of each tag or
+// referrer that it could contain, whether present or absent (P3).
 #include <algorithm>
 
 #include "sim/workloads/cluster_push_pull.h"
 
 namespace hansa::sim {
-// As one signs what was just pulled: the subject is there, or was a moment ago.
+// Attaches an artifact to an image that was just pulled, as a signing tool does. The subject may be deleted meanwhile.
 io::Task<void> ClusterPushPull::attach(Client& client) {
   const auto repository = draw_repository(client);
   const auto subject = co_await read_tag(client, draw_member(client), repository, draw_tag(client));
@@ -20,11 +20,11 @@ io::Task<void> ClusterPushPull::attach(Client& client) {
   const auto listed = co_await list_referrers(client, member, repository, *subject);
   const bool may_be_gone = erased_.contains(repository.text() + "@" + attachment.digest.text());
   if (!listed || listed->contains(attachment.digest) || may_be_gone || world_.now() - began >= grace_) co_return;
-  violation(client.who(member) + ": what was just attached to " + subject->text() +
-            " is not listed: " + attachment.digest.text());
+  violation("P3 violated: " + client.label(member) + ": the referrers of " + subject->text() + " omit " +
+            attachment.digest.text() + ", which was just pushed");
 }
 
-io::Task<void> ClusterPushPull::look_at_lists(Client& client) {
+io::Task<void> ClusterPushPull::read_listings(Client& client) {
   const auto repository = draw_repository(client);
   const auto& known = attached_[repository];
   if (known.empty() || client.random.one_in(3)) {
@@ -38,18 +38,20 @@ io::Task<void> ClusterPushPull::look_at_lists(Client& client) {
 
 io::Task<bool> ClusterPushPull::list_tags(Client& client, std::size_t member, oci::RepositoryName repository) {
   const auto began = world_.now();
-  Use<registry::NameList> list = [who = access(client), repository](registry::Registry& registry) {
-    return registry.list_tags(who, repository, {});
+  Request<registry::NameList> list = [credentials = access(client), repository](registry::Registry& registry) {
+    return registry.list_tags(credentials, repository, {});
   };
-  const auto answer = co_await cluster_.ask<Result<registry::NameList>>(member, std::move(list));
-  const bool unknown = is(answer, ErrorCode::not_found);  // the repository: nothing is in it
-  if (!unknown && (!happened(answer) || (*answer)->stale)) co_return false;
+  const auto answer = co_await cluster_.call<Result<registry::NameList>>(member, std::move(list));
+  const bool unknown = failed_with(answer, ErrorCode::not_found);  // The repository is empty.
+  if (!unknown && (!succeeded(answer) || (*answer)->stale)) co_return false;
   const auto names = unknown ? std::vector<std::string>() : (*answer)->names;
-  if (!std::ranges::is_sorted(names, std::less_equal())) violation(client.who(member) + ": tags out of order");
+  if (!std::ranges::is_sorted(names, std::less_equal()))
+    violation(client.label(member) + ": the tag list is not sorted");
   for (std::uint64_t i = 0; i < tag_count_; ++i) {
     const bool listed = std::ranges::binary_search(names, tag_name(i));
-    const auto kind = listed ? Operation::Kind::differs : Operation::Kind::read;  // from nothing; of nothing
-    write_down(tag_history(repository, tag_name(i)), client, member, kind, "", began, true);
+    // The tag is absent (read) or not (differs).
+    const auto kind = listed ? Operation::Kind::differs : Operation::Kind::read;
+    record_operation(tag_history(repository, tag_name(i)), client, member, kind, "", began, true);
   }
   co_return true;
 }
@@ -58,38 +60,39 @@ io::Task<std::optional<std::set<oci::Digest>>> ClusterPushPull::list_referrers(C
                                                                                oci::RepositoryName repository,
                                                                                oci::Digest subject) {
   const auto began = world_.now();
-  Use<registry::ReferrerList> list = [who = access(client), repository, subject](registry::Registry& registry) {
-    return registry.list_referrers(who, repository, subject, {}, {});
+  Request<registry::ReferrerList> list = [credentials = access(client), repository,
+                                          subject](registry::Registry& registry) {
+    return registry.list_referrers(credentials, repository, subject, {}, {});
   };
-  const auto answer = co_await cluster_.ask<Result<registry::ReferrerList>>(member, std::move(list));
-  if (!happened(answer) || (*answer)->stale) co_return std::nullopt;
+  const auto answer = co_await cluster_.call<Result<registry::ReferrerList>>(member, std::move(list));
+  if (!succeeded(answer) || (*answer)->stale) co_return std::nullopt;
   const auto& attachments = attached_[repository][subject];
   std::set<oci::Digest> listed;
   for (const auto& referrer : (*answer)->referrers) {
     listed.insert(referrer.descriptor.digest);
     if (attachments.contains(referrer.descriptor.digest)) continue;
-    violation(client.who(member) + ": " + referrer.descriptor.digest.text() + " is listed and was never attached to " +
-              subject.text());
+    violation(client.label(member) + ": " + referrer.descriptor.digest.text() +
+              " is listed as a referrer but was never attached to " + subject.text());
   }
   for (const oci::Digest& one : attachments) {
-    write_down(manifest_history(repository, one), client, member, Operation::Kind::read,
-               listed.contains(one) ? std::string(there) : std::string(), began, true);
+    record_operation(manifest_history(repository, one), client, member, Operation::Kind::read,
+                     listed.contains(one) ? std::string(present) : std::string(), began, true);
   }
   co_return listed;
 }
 
-// Through one member, in the end: every list, and what is listed whole.
+// Checks at the end of a run that a member serves every listing and the blobs of every listed referrer.
 io::Task<void> ClusterPushPull::check_lists(Client& client, std::size_t member, oci::RepositoryName repository) {
   const bool tags = co_await list_tags(client, member, repository);
-  if (!tags) violation(client.who(member) + ": the tags of " + repository.text() + " cannot be listed");
+  if (!tags) violation(client.label(member) + ": the tags of " + repository.text() + " cannot be listed");
   const auto known = attached_[repository];
   for (const auto& [subject, attachments] : known) {
     const auto listed = co_await list_referrers(client, member, repository, subject);
     if (!listed) {
-      violation(client.who(member) + ": the referrers of " + subject.text() + " cannot be listed");
+      violation(client.label(member) + ": the referrers of " + subject.text() + " cannot be listed");
       continue;
     }
-    // One whose subject is gone may be collected meanwhile.
+    // A referrer whose subject was deleted may be collected meanwhile.
     for (const oci::Digest& one : *listed) co_await read_blobs(client, member, repository, one, false);
   }
 }

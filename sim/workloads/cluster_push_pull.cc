@@ -1,4 +1,4 @@
-// What clients do; what disturbs them is in cluster_disturb.cc, what is checked in the end in cluster_checks.cc.
+// The main client operations of ClusterPushPull. Faults are in cluster_faults.cc and final checks in cluster_checks.cc.
 #include "sim/workloads/cluster_push_pull.h"
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 namespace hansa::sim {
 namespace {
 
-constexpr std::uint64_t pause_ms = 600;  // of a client between two operations, at most
+constexpr std::uint64_t pause_ms = 600;  // Maximum pause between a client's operations.
 constexpr io::Duration slowest_client = std::chrono::milliseconds(3500);
 
 }  // namespace
@@ -21,17 +21,18 @@ ClusterPushPull::ClusterPushPull(World& world, SimCluster& cluster, io::Duration
       options_(options),
       executor_(world, "clients"),
       random_(world.random("workload")),
-      of_members_(world.random("members")),
-      of_machines_(world.random("machines")),
-      of_disks_(world.random("disks")),
-      of_wires_(world.random("wires")),
-      of_etcd_(world.random("etcd warts")),
-      of_process_(world.random("processes")),
-      of_messages_(world.random("messages")),
-      of_blobs_(world.random("blobs")),
+      member_random_(world.random("members")),
+      churn_random_(world.random("machines")),
+      disk_random_(world.random("disks")),
+      network_random_(world.random("wires")),
+      etcd_random_(world.random("etcd warts")),  // Stored name.
+      process_random_(world.random("processes")),
+      message_random_(world.random("messages")),
+      blob_random_(world.random("blobs")),
       tag_count_(random_.between(1, 3)),
-      churn_(options_.churn && of_machines_.one_in(2) ? static_cast<Churn>(of_machines_.between(1, 5)) : Churn::none) {
-  for (std::size_t i = 0; i <= options_.clients; ++i) {  // the last one checks
+      churn_(options_.churn && churn_random_.one_in(2) ? static_cast<Churn>(churn_random_.between(1, 5))
+                                                       : Churn::none) {
+  for (std::size_t i = 0; i <= options_.clients; ++i) {  // The extra client runs the final checks.
     clients_.emplace_back(i, world.seed());
   }
   repositories_.push_back(*oci::RepositoryName::parse("team/app"));
@@ -60,88 +61,92 @@ History& ClusterPushPull::manifest_history(const oci::RepositoryName& repository
   return manifests_.try_emplace(repository.text() + "@" + digest.text(), true).first->second;
 }
 
-void ClusterPushPull::write_down(History& history, Client& client, std::size_t member, Operation::Kind kind,
-                                 std::string value, io::Duration began, bool known, std::string expected) {
+void ClusterPushPull::record_operation(History& history, Client& client, std::size_t member, Operation::Kind kind,
+                                       std::string value, io::Duration began, bool known, std::string expected) {
   history.add({.kind = kind,
                .value = std::move(value),
                .began = began,
                .ended = world_.now(),
                .known = known,
-               .who = client.who(member),
+               .actor = client.label(member),
                .expected = std::move(expected)});
 }
 
 // ---- push -------------------------------------------------------------------------------------------------------
 
-void ClusterPushPull::check_copies(Client& client, const oci::Digest& digest, io::Duration began, bool was_short) {
-  if (churn_ == Churn::joining && cluster_.size() == 2) return;  // one member alone, until the other has joined
-  // What a machine took along was acknowledged before, or just now; without a new one there may be one member only.
+void ClusterPushPull::check_replicas(Client& client, const oci::Digest& digest, io::Duration began, bool was_short) {
+  if (churn_ == Churn::joining && cluster_.size() == 2) return;  // There is only one member until the other joins.
+  // A lost disk may have held a replica of this push. In a cluster of two, only one member may be left.
   const bool lost_some = losses_ > 0 && churn_ != Churn::drained;
   if (world_.now() - began >= grace_ || (lost_some && (loss_at_ >= began || cluster_.size() == 2))) return;
   if (lost_some && was_short) return;
-  const std::size_t copies = cluster_.copies_of(digest);
+  const std::size_t copies = cluster_.replica_count(digest);
   if (copies >= std::min(cluster_.size(), catalog::durable_copies)) return;
-  violation("client " + std::to_string(client.number) + ": what was just acknowledged has " + std::to_string(copies) +
-            " copies: " + digest.text());
+  violation("P1 violated: client " + std::to_string(client.number) + ": an acknowledged push has only " +
+            std::to_string(copies) + " replicas: " + digest.text());
 }
 
-// Each request through another member (P9). Only a 201 is durable: bytes of an open session go with its owner's power.
+// Sends each request to a random member (P9). Only a 201 is durable, so a power failure may lose an open session's
+// data.
 io::Task<bool> ClusterPushPull::upload(Client& client, oci::RepositoryName repository, const std::string& content) {
-  const auto who = access(client);
+  const auto credentials = access(client);
   const auto crashes = crashes_;
-  Use<registry::UploadStatus> begin = [who, repository](registry::Registry& registry) {
-    return registry.begin_upload(who, repository, oci::Algorithm::sha256);
+  Request<registry::UploadStatus> begin = [credentials, repository](registry::Registry& registry) {
+    return registry.begin_upload(credentials, repository, oci::Algorithm::sha256);
   };
-  const auto begun = co_await cluster_.ask<Result<registry::UploadStatus>>(draw_member(client), std::move(begin));
-  if (!happened(begun)) co_return false;
+  const auto begun = co_await cluster_.call<Result<registry::UploadStatus>>(draw_member(client), std::move(begin));
+  if (!succeeded(begun)) co_return false;
   const std::string session = (*begun)->session;
   const std::size_t cut = client.random.below(content.size() + 1);
   const auto first = std::make_shared<io::MemorySource>(as_bytes(content).first(cut));
-  Use<registry::UploadStatus> append = [who, repository, session, first](registry::Registry& registry) {
-    return registry.append_upload(who, repository, session, std::nullopt, *first);
+  Request<registry::UploadStatus> append = [credentials, repository, session, first](registry::Registry& registry) {
+    return registry.append_upload(credentials, repository, session, std::nullopt, *first);
   };
-  const auto appended = co_await cluster_.ask<Result<registry::UploadStatus>>(draw_member(client), std::move(append));
+  const auto appended = co_await cluster_.call<Result<registry::UploadStatus>>(draw_member(client), std::move(append));
   std::size_t sent = cut;
   std::optional<registry::ChunkRange> range;
-  if (!happened(appended)) {
-    // The client asks another member where the upload stands, and goes on from there.
-    Use<registry::UploadStatus> ask = [who, repository, session](registry::Registry& registry) {
-      return registry.upload_status(who, repository, session);
+  if (!succeeded(appended)) {
+    // Query the upload's offset through another member and resume from there.
+    Request<registry::UploadStatus> get_status = [credentials, repository, session](registry::Registry& registry) {
+      return registry.upload_status(credentials, repository, session);
     };
-    const auto stands = co_await cluster_.ask<Result<registry::UploadStatus>>(draw_member(client), std::move(ask));
-    if (!happened(stands)) co_return false;
-    sent = (*stands)->received;
+    const auto status =
+        co_await cluster_.call<Result<registry::UploadStatus>>(draw_member(client), std::move(get_status));
+    if (!succeeded(status)) co_return false;
+    sent = (*status)->received;
     if (sent < content.size()) range = {.first = sent, .last = content.size() - 1};
   }
   const auto rest = std::make_shared<io::MemorySource>(as_bytes(content).subspan(sent));
   const auto digest = sha256(content);
-  Use<void> finish = [who, repository, session, range, rest, digest](registry::Registry& registry) {
-    return registry.finish_upload(who, repository, session, range, *rest, digest);
+  Request<void> finish = [credentials, repository, session, range, rest, digest](registry::Registry& registry) {
+    return registry.finish_upload(credentials, repository, session, range, *rest, digest);
   };
   const std::size_t last = draw_member(client);
   const auto began = world_.now();
-  // Where nobody finds the session, a blob that is there answers for it, with the one copy that a loss may have left.
-  const bool was_short = cluster_.copies_of(digest) == 1;
-  const auto finished = co_await cluster_.ask<Result<void>>(last, std::move(finish));
+  // If the session cannot be found, an existing blob satisfies the PUT, even if a data loss has left only one replica
+  // of it.
+  const bool was_short = cluster_.replica_count(digest) == 1;
+  const auto finished = co_await cluster_.call<Result<void>>(last, std::move(finish));
   if (refused(finished) && finished->error().code == ErrorCode::invalid && crashes == crashes_) {
-    violation(client.who(last) + ": the bytes of an upload were not taken: " + describe(finished->error()));
+    violation("P9 violated: " + client.label(last) +
+              ": a valid upload was rejected although no member crashed: " + describe(finished->error()));
   }
-  if (!happened(finished)) co_return false;
-  check_copies(client, digest, began, was_short);
-  if (client.random.one_in(4)) co_await finish_again(client, repository, session, digest, last, began);
+  if (!succeeded(finished)) co_return false;
+  check_replicas(client, digest, began, was_short);
+  if (client.random.one_in(4)) co_await retry_final_put(client, repository, session, digest, last, began);
   co_return true;
 }
 
 io::Task<bool> ClusterPushPull::push_blob(Client& client, oci::RepositoryName repository, const std::string& content) {
-  const auto who = access(client);
+  const auto credentials = access(client);
   const auto digest = sha256(content);
   offered_.insert(repository.text() + "@" + digest.text());
-  if (client.random.one_in(4)) co_return co_await upload(client, std::move(repository), content);  // without a look
-  Use<registry::BlobHead> look = [who, repository, digest](registry::Registry& registry) {
-    return registry.head_blob(who, repository, digest);
+  if (client.random.one_in(4)) co_return co_await upload(client, std::move(repository), content);  // Skips the HEAD.
+  Request<registry::BlobHead> send_head = [credentials, repository, digest](registry::Registry& registry) {
+    return registry.head_blob(credentials, repository, digest);
   };
-  const auto head = co_await cluster_.ask<Result<registry::BlobHead>>(draw_member(client), std::move(look));
-  if (happened(head) && !(*head)->stale) co_return true;  // confirmed: protected for a grace time (P7)
+  const auto head = co_await cluster_.call<Result<registry::BlobHead>>(draw_member(client), std::move(send_head));
+  if (succeeded(head) && !(*head)->stale) co_return true;  // The HEAD protects the blob for a grace period (P7).
   co_return co_await upload(client, std::move(repository), content);
 }
 
@@ -159,25 +164,27 @@ io::Task<Answer<registry::ManifestPushed>> ClusterPushPull::put_manifest(Client&
                                                                       .if_match = std::nullopt,
                                                                       .if_none_match = expected && expected->empty()});
   if (expected && !expected->empty()) body->if_match = *oci::Digest::parse(*expected);
-  Use<registry::ManifestPushed> put = [who = access(client), repository, body](registry::Registry& registry) {
-    return registry.put_manifest(who, repository, *body);
+  Request<registry::ManifestPushed> put = [credentials = access(client), repository,
+                                           body](registry::Registry& registry) {
+    return registry.put_manifest(credentials, repository, *body);
   };
-  auto answer = co_await cluster_.ask<Result<registry::ManifestPushed>>(member, std::move(put));
+  auto answer = co_await cluster_.call<Result<registry::ManifestPushed>>(member, std::move(put));
   cluster_.log(member).info("push", {{"repository", repository.text()},
                                      {"reference", oci::to_string(reference)},
                                      {"digest", image.digest.text()},
-                                     {"who", client.who(member)},
+                                     {"client", client.label(member)},
                                      {"answer", !answer               ? "cut off"
                                                 : answer->has_value() ? "done"
                                                                       : describe(answer->error())}});
   if (refused(answer)) co_return answer;
-  const bool known = happened(answer);
-  write_down(manifest_history(repository, image.digest), client, member, Operation::Kind::write, std::string(there),
-             began, known);
+  const bool known = succeeded(answer);
+  record_operation(manifest_history(repository, image.digest), client, member, Operation::Kind::write,
+                   std::string(present), began, known);
   if (!known) co_return answer;
   ++acknowledged_;
-  check_copies(client, image.digest, began);
-  if ((*answer)->subject != image.subject) violation(client.who(member) + ": a push was told another subject");
+  check_replicas(client, image.digest, began);
+  if ((*answer)->subject != image.subject)
+    violation(client.label(member) + ": the response to a push reports the wrong subject");
   co_return answer;
 }
 
@@ -191,12 +198,12 @@ io::Task<Answer<registry::ManifestPushed>> ClusterPushPull::put_tag(Client& clie
   auto& history = tag_history(repository, tag);
   if (refused(answer)) {
     if (expected && answer->error().code == ErrorCode::precondition) {
-      write_down(history, client, member, Operation::Kind::differs, "", began, true, *expected);
+      record_operation(history, client, member, Operation::Kind::differs, "", began, true, *expected);
     }
     co_return answer;
   }
   const auto kind = expected ? Operation::Kind::swap : Operation::Kind::write;
-  write_down(history, client, member, kind, image.digest.text(), began, happened(answer), expected.value_or(""));
+  record_operation(history, client, member, kind, image.digest.text(), began, succeeded(answer), expected.value_or(""));
   co_return answer;
 }
 
@@ -210,18 +217,19 @@ io::Task<void> ClusterPushPull::push_image(Client& client) {
     ++acknowledged_;
   }
   if (client.random.one_in(3)) {
-    // A slow client: what was pushed or confirmed by HEAD stays for the grace time (P7).
+    // Simulates a slow client. Blobs that were pushed or confirmed by HEAD must stay for the grace period (P7).
     const io::Duration most = std::min(grace_, slowest_client);
     auto slept = co_await io::sleep_for(io::Duration(client.random.below(static_cast<std::uint64_t>(most.count()))));
     if (!slept) co_return;
   }
   const auto answer = co_await put_tag(client, repository, draw_tag(client), image);
   if (!refused(answer) || world_.now() - began >= grace_) co_return;
-  violation("client " + std::to_string(client.number) +
-            ": what was just acknowledged is refused: " + describe(answer->error()));
+  violation("P7 violated: client " + std::to_string(client.number) +
+            ": a manifest was rejected although its blobs were acknowledged within the grace period: " +
+            describe(answer->error()));
 }
 
-// A manifest that a tag shows, under another tag too. It may be deleted meanwhile.
+// Adds a second tag to a tagged manifest, which may be deleted concurrently.
 io::Task<void> ClusterPushPull::retag(Client& client) {
   const auto repository = draw_repository(client);
   const auto shown = co_await read_tag(client, draw_member(client), repository, draw_tag(client));
@@ -234,64 +242,70 @@ io::Task<void> ClusterPushPull::retag(Client& client) {
 io::Task<std::optional<oci::Digest>> ClusterPushPull::read_tag(Client& client, std::size_t member,
                                                                oci::RepositoryName repository, std::string tag) {
   const auto began = world_.now();
-  Use<registry::ManifestContent> get = [who = access(client), repository, tag](registry::Registry& registry) {
-    return registry.get_manifest(who, repository, oci::Reference(*oci::Tag::parse(tag)));
+  Request<registry::ManifestContent> get = [credentials = access(client), repository,
+                                            tag](registry::Registry& registry) {
+    return registry.get_manifest(credentials, repository, oci::Reference(*oci::Tag::parse(tag)));
   };
-  const auto answer = co_await cluster_.ask<Result<registry::ManifestContent>>(member, std::move(get));
+  const auto answer = co_await cluster_.call<Result<registry::ManifestContent>>(member, std::move(get));
   if (!answer) co_return std::nullopt;
   auto& history = tag_history(repository, tag);
   if (!*answer) {
     if (answer->error().code == ErrorCode::not_found) {
-      write_down(history, client, member, Operation::Kind::read, "", began, true);
+      record_operation(history, client, member, Operation::Kind::read, "", began, true);
     }
     co_return std::nullopt;
   }
   const auto& content = **answer;
   if (content.head.stale) co_return std::nullopt;
   const oci::Digest digest = content.head.digest;
-  if (sha256(*content.body) != digest) violation(client.who(member) + ": a manifest's bytes are not its digest's");
-  write_down(history, client, member, Operation::Kind::read, digest.text(), began, true);
-  write_down(manifest_history(repository, digest), client, member, Operation::Kind::read, std::string(there), began,
-             true);
+  if (sha256(*content.body) != digest) {
+    violation("P4 violated: " + client.label(member) + ": the body of a manifest does not match its digest");
+  }
+  record_operation(history, client, member, Operation::Kind::read, digest.text(), began, true);
+  record_operation(manifest_history(repository, digest), client, member, Operation::Kind::read, std::string(present),
+                   began, true);
   co_return digest;
 }
 
 io::Task<bool> ClusterPushPull::read_manifest(Client& client, std::size_t member, oci::RepositoryName repository,
                                               oci::Digest digest) {
   const auto began = world_.now();
-  Use<registry::ManifestHead> head = [who = access(client), repository, digest](registry::Registry& registry) {
-    return registry.head_manifest(who, repository, oci::Reference(digest));
+  Request<registry::ManifestHead> head = [credentials = access(client), repository,
+                                          digest](registry::Registry& registry) {
+    return registry.head_manifest(credentials, repository, oci::Reference(digest));
   };
-  const auto answer = co_await cluster_.ask<Result<registry::ManifestHead>>(member, std::move(head));
-  const bool found = happened(answer) && !(*answer)->stale;
+  const auto answer = co_await cluster_.call<Result<registry::ManifestHead>>(member, std::move(head));
+  const bool found = succeeded(answer) && !(*answer)->stale;
   const bool missing = refused(answer) && answer->error().code == ErrorCode::not_found;
   if (found || missing) {
-    write_down(manifest_history(repository, digest), client, member, Operation::Kind::read,
-               found ? std::string(there) : std::string(), began, true);
+    record_operation(manifest_history(repository, digest), client, member, Operation::Kind::read,
+                     found ? std::string(present) : std::string(), began, true);
   }
   co_return found;
 }
 
 io::Task<void> ClusterPushPull::read_blobs(Client& client, std::size_t member, oci::RepositoryName repository,
-                                           oci::Digest digest, bool must) {
+                                           oci::Digest digest, bool must_succeed) {
   if (!images_.contains(digest)) co_return;
   const auto blobs = images_.at(digest).blobs;
   for (const auto& [wanted, content] : blobs) {
-    Use<std::string> get = [who = access(client), repository, blob = wanted](registry::Registry& registry) {
-      return read_blob(registry, who, repository, blob);
+    Request<std::string> get = [credentials = access(client), repository, blob = wanted](registry::Registry& registry) {
+      return read_blob(registry, credentials, repository, blob);
     };
-    const auto answer = co_await cluster_.ask<Result<std::string>>(member, std::move(get));
-    const std::string what = client.who(member) + ": blob " + wanted.text() + " of " + digest.text();
-    if (happened(answer)) {
-      if (**answer != content) violation(what + " has other bytes");
+    const auto answer = co_await cluster_.call<Result<std::string>>(member, std::move(get));
+    const std::string what = client.label(member) + ": blob " + wanted.text() + " of " + digest.text();
+    if (succeeded(answer)) {
+      if (**answer != content) violation("P4 violated: " + what + " has the wrong content");
       continue;
     }
-    const std::string why = answer ? describe(answer->error()) : std::string("cut off");
-    if (must) violation(what + ": " + why);
-    if (must || !refused(answer)) continue;
-    // Not there, though its manifest is, before and after, and nobody asked for its deletion: it was lost.
+    const std::string reason = answer ? describe(answer->error()) : std::string("cut off");
+    if (must_succeed) violation("P1 violated: " + what + " cannot be read after all faults were healed: " + reason);
+    if (must_succeed || !refused(answer)) continue;
+    // If the manifest existed before and after this read and no client tried to delete it, the blob was lost.
     const bool still = co_await read_manifest(client, member, repository, digest);
-    if (still && !erased_.contains(repository.text() + "@" + digest.text())) violation(what + ": " + why);
+    if (still && !erased_.contains(repository.text() + "@" + digest.text())) {
+      violation("P2 violated: " + what + " is missing although its manifest exists: " + reason);
+    }
   }
 }
 
@@ -309,18 +323,18 @@ io::Task<void> ClusterPushPull::delete_tag(Client& client) {
   const std::string tag = draw_tag(client);
   const std::size_t member = draw_member(client);
   const auto began = world_.now();
-  Use<void> remove = [who = access(client), repository, tag](registry::Registry& registry) {
-    return registry.delete_manifest(who, repository, oci::Reference(*oci::Tag::parse(tag)));
+  Request<void> remove = [credentials = access(client), repository, tag](registry::Registry& registry) {
+    return registry.delete_manifest(credentials, repository, oci::Reference(*oci::Tag::parse(tag)));
   };
-  const auto answer = co_await cluster_.ask<Result<void>>(member, std::move(remove));
+  const auto answer = co_await cluster_.call<Result<void>>(member, std::move(remove));
   auto& history = tag_history(repository, tag);
   if (refused(answer)) {
     if (answer->error().code == ErrorCode::not_found) {
-      write_down(history, client, member, Operation::Kind::read, "", began, true);
+      record_operation(history, client, member, Operation::Kind::read, "", began, true);
     }
     co_return;
   }
-  write_down(history, client, member, Operation::Kind::remove, "", began, happened(answer));
+  record_operation(history, client, member, Operation::Kind::remove, "", began, succeeded(answer));
 }
 
 io::Task<void> ClusterPushPull::delete_manifest(Client& client) {
@@ -329,31 +343,31 @@ io::Task<void> ClusterPushPull::delete_manifest(Client& client) {
   if (shown) co_await erase(client, repository, *shown);
 }
 
-// All its tags in this repository go with it.
+// Deletes a manifest, which also deletes all its tags in this repository.
 io::Task<void> ClusterPushPull::erase(Client& client, oci::RepositoryName repository, oci::Digest digest) {
   const std::size_t member = draw_member(client);
   const auto began = world_.now();
   erased_.insert(repository.text() + "@" + digest.text());
-  Use<void> remove = [who = access(client), repository, digest](registry::Registry& registry) {
-    return registry.delete_manifest(who, repository, oci::Reference(digest));
+  Request<void> remove = [credentials = access(client), repository, digest](registry::Registry& registry) {
+    return registry.delete_manifest(credentials, repository, oci::Reference(digest));
   };
-  const auto answer = co_await cluster_.ask<Result<void>>(member, std::move(remove));
+  const auto answer = co_await cluster_.call<Result<void>>(member, std::move(remove));
   auto& manifest = manifest_history(repository, digest);
   if (refused(answer)) {
     if (answer->error().code == ErrorCode::not_found) {
-      write_down(manifest, client, member, Operation::Kind::read, "", began, true);
+      record_operation(manifest, client, member, Operation::Kind::read, "", began, true);
     }
     co_return;
   }
-  const bool known = happened(answer);
-  write_down(manifest, client, member, Operation::Kind::erase, std::string(there), began, known);
+  const bool known = succeeded(answer);
+  record_operation(manifest, client, member, Operation::Kind::erase, std::string(present), began, known);
   for (std::uint64_t i = 0; i < tag_count_; ++i) {
-    write_down(tag_history(repository, tag_name(i)), client, member, Operation::Kind::erase, digest.text(), began,
-               known);
+    record_operation(tag_history(repository, tag_name(i)), client, member, Operation::Kind::erase, digest.text(), began,
+                     known);
   }
 }
 
-// ---- the course of a run ----------------------------------------------------------------------------------------
+// ---- main loop --------------------------------------------------------------------------------------------------
 
 io::Task<void> ClusterPushPull::client_loop(Client& client) {
   while (client.done < options_.operations) {
@@ -366,16 +380,16 @@ io::Task<void> ClusterPushPull::client_loop(Client& client) {
       case 5:
       case 6: co_await pull(client); break;
       case 7:
-      case 8: co_await put_over(client); break;
+      case 8: co_await race_conditional_puts(client); break;
       case 9: co_await mount(client); break;
-      case 10: co_await look_elsewhere(client); break;
+      case 10: co_await check_repository_isolation(client); break;
       case 11: co_await push_index(client); break;
       case 12: co_await attach(client); break;
-      case 13: co_await look_at_lists(client); break;
+      case 13: co_await read_listings(client); break;
       default: co_await push_image(client); break;
     }
-    if (of_blobs_.one_in(8)) co_await pass_on(client);
-    if (of_blobs_.one_in(64)) co_await upload_again(client);
+    if (blob_random_.one_in(8)) co_await loose_blob_operation(client);
+    if (blob_random_.one_in(64)) co_await upload_again(client);
     ++client.done;
     auto slept = co_await io::sleep_for(std::chrono::milliseconds(client.random.below(pause_ms)));
     if (!slept) co_return;
@@ -383,13 +397,13 @@ io::Task<void> ClusterPushPull::client_loop(Client& client) {
 }
 
 void ClusterPushPull::run_all() {
-  constexpr io::Duration patience = std::chrono::minutes(1);
-  if (churn_ == Churn::joining && cluster_.size() > 1) churned_ = of_machines_.below(cluster_.size());
+  constexpr io::Duration join_timeout = std::chrono::minutes(1);
+  if (churn_ == Churn::joining && cluster_.size() > 1) churned_ = churn_random_.below(cluster_.size());
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    if (!is_away(i)) cluster_.start(i);
+    if (!is_absent(i)) cluster_.start(i);
   }
-  if (!cluster_.wait_until_joined(patience)) {
-    violation("the cluster does not come together");
+  if (!cluster_.wait_until_joined(join_timeout)) {
+    violation("the cluster did not form before any fault was injected");
     return;
   }
   {
@@ -397,13 +411,13 @@ void ClusterPushPull::run_all() {
     io::TaskScope operating(executor_);
     operating.spawn("operator", operate(clients_.back()));
     for (std::size_t i = 0; i < options_.clients; ++i) scope.spawn("client", client_loop(clients_[i]));
-    run_disturbed(world_, scope, random_, [this] { disturb(); });
-    mend();
+    run_with_faults(world_, scope, random_, [this] { inject_faults(); });
+    heal_all();
     wait_until_drained();
     working_ = false;
     run(world_, executor_, operating.join());
   }
-  if (come_together()) check_all();
+  if (wait_for_recovery()) check_all();
 }
 
 }  // namespace hansa::sim

@@ -5,14 +5,14 @@
 namespace hansa::sim {
 namespace {
 
-constexpr std::size_t sizes = 6;
-constexpr std::size_t step = 500;  // bytes
+constexpr std::size_t layer_sizes = 6;
+constexpr std::size_t layer_size_step = 500;  // Bytes.
 constexpr std::string_view layer_type = "application/vnd.oci.image.layer.v1.tar";
 
-// One of the sizes is of two chunks: only such a blob has a sidecar.
+// The largest size spans two chunks, because only blobs of several chunks have a sidecar.
 std::size_t draw_size(SimRandom& random) {
-  const std::size_t drawn = random.below(sizes);
-  return 1 + drawn * step + (drawn + 1 == sizes ? blob::chunk_size : 0);
+  const std::size_t drawn = random.below(layer_sizes);
+  return 1 + drawn * layer_size_step + (drawn + 1 == layer_sizes ? blob::chunk_size : 0);
 }
 
 std::string draw_layer(SimRandom& random) {
@@ -20,7 +20,7 @@ std::string draw_layer(SimRandom& random) {
   return std::string(size, static_cast<char>('a' + random.below(4)));
 }
 
-std::string beginning(std::string_view type) {
+std::string manifest_prefix(std::string_view type) {
   return R"({"schemaVersion":2,"mediaType":")" + std::string(type) + R"(",)";
 }
 
@@ -47,7 +47,7 @@ Image draw_image(SimRandom& random) {
     image.blobs.emplace(sha256(layer), layer);
     layers += (layers.empty() ? "" : ",") + descriptor(layer_type, layer);
   }
-  image.body = beginning(image.type) + R"("config":)" + descriptor(oci::media_type::image_config, config) +
+  image.body = manifest_prefix(image.type) + R"("config":)" + descriptor(oci::media_type::image_config, config) +
                R"(,"layers":[)" + layers + "]}";
   image.digest = sha256(image.body);
   return image;
@@ -60,7 +60,8 @@ Image draw_attachment(SimRandom& random, const Image& subject) {
   attachment.config = sha256(config);
   attachment.blobs = {{attachment.config, config}, {sha256(layer), layer}};
   attachment.subject = subject.digest;
-  attachment.body = beginning(attachment.type) + R"("artifactType":"application/vnd.example.signature","config":)" +
+  attachment.body = manifest_prefix(attachment.type) +
+                    R"("artifactType":"application/vnd.example.signature","config":)" +
                     descriptor("application/vnd.oci.empty.v1+json", config) + R"(,"layers":[)" +
                     descriptor(layer_type, layer) + R"(],"subject":)" + descriptor(subject.type, subject.body) + "}";
   attachment.digest = sha256(attachment.body);
@@ -75,7 +76,7 @@ Image make_index(const Image& one, const Image& other) {
     index.children.push_back(part->digest);
   }
   index.type = oci::media_type::image_index;
-  index.body = beginning(index.type) + R"("manifests":[)" + descriptor(one.type, one.body) + "," +
+  index.body = manifest_prefix(index.type) + R"("manifests":[)" + descriptor(one.type, one.body) + "," +
                descriptor(other.type, other.body) + "]}";
   index.digest = sha256(index.body);
   return index;

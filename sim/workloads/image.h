@@ -1,4 +1,4 @@
-// Small images for workloads, drawn from a stream of random numbers.
+// Generates small random images for the workloads.
 #pragma once
 
 #include <map>
@@ -16,24 +16,24 @@ namespace hansa::sim {
 struct Image {
   oci::Digest digest;
   std::string body;
-  std::map<oci::Digest, std::string> blobs;  // all that it reaches; an index's children too
-  oci::Digest config;                        // of an image that is no index
-  std::vector<oci::Digest> children;         // of an index
+  std::map<oci::Digest, std::string> blobs;  // All reachable content, including an index's children.
+  oci::Digest config;                        // Not set for an index.
+  std::vector<oci::Digest> children;         // Set only for an index.
   std::string_view type = oci::media_type::image_manifest;
-  std::optional<oci::Digest> subject = {};  // of an attachment
+  std::optional<oci::Digest> subject = {};  // Set only for an attachment.
 };
 
 oci::Digest sha256(const std::string& content);
 std::string descriptor(std::string_view type, const std::string& content);
 
-// A configuration of its own, so no two are the same; its layers are from a small set, so that they are shared, deleted
-// and pushed again.
+// Returns an image with a random config, which makes it unique. Its layers come from a small set, so that they are
+// shared, deleted and pushed again.
 Image draw_image(SimRandom& random);
 
-// What clients attach to an image, as a signature is. Two of the same subject and layer are the same.
+// Returns a referrer of `subject`, such as a signature. Attachments with the same subject and layer are identical.
 Image draw_attachment(SimRandom& random, const Image& subject);
 
-// An index of both, which reaches what they do.
+// Returns an index of the two images.
 Image make_index(const Image& one, const Image& other);
 
 }  // namespace hansa::sim

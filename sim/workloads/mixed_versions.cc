@@ -14,20 +14,20 @@ using meta::etcd::TxnCompare;
 using meta::etcd::TxnOperation;
 using meta::etcd::TxnRequest;
 
-constexpr const char* field = "later";
+constexpr const char* newer_field = "later";
 
-// A record of the catalog; what others keep in etcd has no format number.
+// Only catalog records have a format number.
 bool is_record(const Json& json) {
   return json.is_object() && json.contains("f");
 }
 
-// Records that are changed, not replaced by what a client brings.
+// Returns true for records that are updated in place, as opposed to replaced by a client's push.
 bool is_changed_in_place(std::string_view key) {
   if (!key.starts_with(etcd_prefix)) return false;
   switch (catalog::split_key(key.substr(etcd_prefix.size())).kind) {
-    case catalog::KeyKind::repo:
+    case catalog::KeyKind::delete_guard:
     case catalog::KeyKind::node:
-    case catalog::KeyKind::holds:
+    case catalog::KeyKind::watermark:
     case catalog::KeyKind::tick:
     case catalog::KeyKind::layout: return true;
     default: return false;
@@ -35,9 +35,9 @@ bool is_changed_in_place(std::string_view key) {
 }
 
 bool has_field(const std::string& value) {
-  if (!value.contains(field)) return false;
+  if (!value.contains(newer_field)) return false;
   const Json json = Json::parse(value, nullptr, false);
-  return is_record(json) && json.contains(field);
+  return is_record(json) && json.contains(newer_field);
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ class MixedVersions::VersionedChannel final : public meta::etcd::Channel {
     if (newer_) {
       add_field(request);
     } else {
-      versions_.look(request);
+      versions_.check_fields_preserved(request);
     }
     return base_->txn(std::move(request), deadline);
   }
@@ -87,19 +87,20 @@ meta::etcd::ChannelFactory MixedVersions::channels(meta::etcd::ChannelFactory ba
   };
 }
 
-// The same request gets the same fields, however often it is submitted.
+// Deterministic, so that a resubmitted request stays identical.
 void MixedVersions::add_field(TxnRequest& request) {
   for (auto& one : request.success) {
     if (one.kind != TxnOperation::Kind::put) continue;
     Json json = Json::parse(one.value, nullptr, false);
     if (!is_record(json)) continue;
-    json[field] = {{"since", 2}};
+    json[newer_field] = {{"since", 2}};
     one.value = json.dump();
   }
 }
 
-// A plan was made of what stood at the revision that it compares; where that stands still, it can be looked at.
-void MixedVersions::look(const TxnRequest& request) {
+// An update can be checked only if it compares the record's current revision, which shows that it was planned from that
+// record.
+void MixedVersions::check_fields_preserved(const TxnRequest& request) {
   for (const auto& one : request.success) {
     if (one.kind != TxnOperation::Kind::put || !is_changed_in_place(one.key)) continue;
     const auto now = state_.keys.find(one.key);
@@ -111,7 +112,7 @@ void MixedVersions::look(const TxnRequest& request) {
     if (has_field(one.value)) {
       ++kept_;
     } else {
-      forgotten_.insert(one.key);
+      dropped_.insert(one.key);
     }
   }
 }

@@ -1,13 +1,12 @@
-// MixedVersions: members of a newer version of Hansa beside those of this one, as while an upgrade rolls through a
-// cluster. The newer version is this one but that it writes a field into every record that this one does not know
-// (catalog/records/records.h: unknown fields are kept). Of what members of this version do to records that are changed, not
-// replaced, it looks whether the field is still there.
+// MixedVersions simulates a rolling upgrade by wrapping the members' etcd channels. A "newer" member adds an unknown
+// field to every record that it writes. When an older member updates such a record in place, MixedVersions checks that
+// the field is preserved (P12; see catalog/records/records.h).
 //
 //   MixedVersions versions(etcd.state());
 //   node ports: .channels = versions.channels(etcd.channels("node-1/1"), newer);
-//   versions.forgotten();  // in the end
+//   versions.dropped();  // must be empty at the end
 //
-// Outlives its channels; the state outlives it. Use from the world's thread.
+// The object must outlive its channels, and `state` must outlive the object. Use it only from the world's thread.
 #pragma once
 
 #include <set>
@@ -19,27 +18,27 @@
 
 namespace hansa::sim {
 
-inline constexpr std::string_view etcd_prefix = "hansa/";  // of Hansa's keys
+inline constexpr std::string_view etcd_prefix = "hansa/";  // The prefix of all Hansa keys.
 
 class MixedVersions {
  public:
   explicit MixedVersions(const EtcdState& state) : state_(state) {}
 
-  // Of one life of a member.
+  // Wraps the channels of one run of a member.
   meta::etcd::ChannelFactory channels(meta::etcd::ChannelFactory base, bool newer);
 
-  // Keys from whose records the newer version's field vanished as a member of this version changed them.
-  const std::set<std::string>& forgotten() const { return forgotten_; }
-  std::uint64_t kept() const { return kept_; }  // changes looked at that kept it
+  // Returns the keys from whose records an older member dropped the newer version's field.
+  const std::set<std::string>& dropped() const { return dropped_; }
+  std::uint64_t kept() const { return kept_; }  // Counts the checked updates that preserved it.
 
  private:
   class VersionedChannel;
 
   static void add_field(meta::etcd::TxnRequest& request);
-  void look(const meta::etcd::TxnRequest& request);
+  void check_fields_preserved(const meta::etcd::TxnRequest& request);
 
   const EtcdState& state_;
-  std::set<std::string> forgotten_;
+  std::set<std::string> dropped_;
   std::uint64_t kept_ = 0;
 };
 

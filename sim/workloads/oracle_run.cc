@@ -8,11 +8,11 @@
 namespace hansa::sim {
 namespace {
 
-constexpr int tag_count = 4;
-constexpr int most_tries = 2000;  // of one request
-constexpr io::Duration try_again = std::chrono::milliseconds(150);
-constexpr std::uint64_t longest_pause_ms = 400;  // between two requests
-constexpr std::string_view signature = "application/vnd.example.signature";
+constexpr int oracle_tag_count = 4;
+constexpr int max_request_attempts = 2000;  // Per request.
+constexpr io::Duration retry_delay = std::chrono::milliseconds(150);
+constexpr std::uint64_t max_request_pause_ms = 400;  // Between two requests.
+constexpr std::string_view signature_type = "application/vnd.example.signature";
 constexpr std::string_view other_type = "application/vnd.example.other";
 
 std::string done_or(ReferenceRegistry::Refusal refusal) {
@@ -26,24 +26,24 @@ bool is_stale(const T& answer) {
   return false;
 }
 
-std::string words_of(const std::vector<std::string>& names, bool more) {
+std::string format_list(const std::vector<std::string>& names, bool more) {
   std::string out;
   for (const auto& name : names) out += name + " ";
   return out + (more ? "and more" : "and no more");
 }
 
-// As a list gives them.
+// Formats the page of `names` that a listing must return.
 std::string page_of(std::vector<std::string> names, const registry::Page& page) {
   std::erase_if(names, [&page](const std::string& name) { return name <= page.after; });
   const bool more = page.limit && names.size() > *page.limit;
   if (more) names.resize(*page.limit);
-  return words_of(names, more);
+  return format_list(names, more);
 }
 
-io::Task<Result<void>> push_bytes(registry::Registry& registry, auth::Access who, oci::RepositoryName repository,
-                                  std::string content) {
+io::Task<Result<void>> push_bytes(registry::Registry& registry, auth::Access credentials,
+                                  oci::RepositoryName repository, std::string content) {
   io::MemorySource bytes(as_bytes(content));
-  co_return co_await registry.push_blob(std::move(who), std::move(repository), sha256(content), bytes);
+  co_return co_await registry.push_blob(std::move(credentials), std::move(repository), sha256(content), bytes);
 }
 
 }  // namespace
@@ -78,73 +78,76 @@ void OracleRun::violation(const std::string& what) {
 }
 
 template <class T>
-io::Task<void> OracleRun::compare(std::string request, Use<T> use, Words<T> words,
+io::Task<void> OracleRun::compare(std::string request, Request<T> action, Formatter<T> format,
                                   std::function<std::string()> reference, MayAnswer may_answer) {
-  bool doubtful = false;
-  for (int i = 0; i < most_tries; ++i) {
+  bool retried = false;
+  for (int i = 0; i < max_request_attempts; ++i) {
     const std::size_t member = draw_member();
-    const Answer<T> answer = co_await cluster_.ask<Result<T>>(member, use);
-    std::string told;
-    if (refused(answer)) told = to_string(answer->error().code);
+    const Answer<T> answer = co_await cluster_.call<Result<T>>(member, action);
+    std::string response;
+    if (refused(answer)) response = to_string(answer->error().code);
     if constexpr (std::is_void_v<T>) {
-      if (happened(answer)) told = "done";
+      if (succeeded(answer)) response = "done";
     } else {
-      if (happened(answer) && !is_stale(**answer)) told = words(**answer);
+      if (succeeded(answer) && !is_stale(**answer)) response = format(**answer);
     }
-    if (told.empty()) {
-      doubtful = true;
-      auto slept = co_await io::sleep_for(try_again);
+    if (response.empty()) {
+      retried = true;
+      auto slept = co_await io::sleep_for(retry_delay);
       if (!slept) co_return;
       continue;
     }
-    cluster_.log(member).info("answer", {{"request", request}, {"told", told}, {"doubtful", doubtful}});
-    if (may_answer && may_answer(member, told)) {
+    cluster_.log(member).info("received a response",
+                              {{"request", request}, {"response", response}, {"retried", retried}});
+    if (may_answer && may_answer(member, response)) {
       ++acknowledged_;
       co_return;
     }
-    std::string right = reference();
-    if (told != right && doubtful) right = reference();
-    if (told == right) {
+    std::string expected = reference();
+    if (response != expected && retried) expected = reference();
+    if (response == expected) {
       ++acknowledged_;
       co_return;
     }
-    violation(request + " at node-" + std::to_string(member + 1) + " came to \"" + told + "\" instead of \"" + right +
-              "\"" + (refused(answer) ? ": " + describe(answer->error()) : std::string()));
+    violation(request + " at node-" + std::to_string(member + 1) + " returned \"" + response +
+              "\", but the reference registry returns \"" + expected + "\"" +
+              (refused(answer) ? ": " + describe(answer->error()) : std::string()));
     co_return;
   }
-  violation(request + ": nobody says what it came to");
+  violation(request + ": no member gave a definite response");
 }
 
 // ---- blobs ------------------------------------------------------------------------------------------------------
 
 io::Task<void> OracleRun::push_blob(oci::RepositoryName repository, std::string content) {
   const auto digest = sha256(content);
-  Use<void> use = [repository, content](registry::Registry& registry) {
+  Request<void> action = [repository, content](registry::Registry& registry) {
     return push_bytes(registry, client(), repository, content);
   };
-  co_await compare<void>("push " + digest.text() + " to " + repository.text(), std::move(use), {}, [=, this] {
+  co_await compare<void>("push " + digest.text() + " to " + repository.text(), std::move(action), {}, [=, this] {
     reference_.push_blob(repository, digest);
     return std::string("done");
   });
 }
 
 io::Task<void> OracleRun::head_blob(oci::RepositoryName repository, oci::Digest digest) {
-  Use<registry::BlobHead> use = [=](registry::Registry& registry) {
+  Request<registry::BlobHead> action = [=](registry::Registry& registry) {
     return registry.head_blob(client(), repository, digest);
   };
-  Words<registry::BlobHead> words = [](const auto& head) { return head.digest.text(); };
+  Formatter<registry::BlobHead> format = [](const auto& head) { return head.digest.text(); };
   co_await compare<registry::BlobHead>(
-      "HEAD of the blob " + digest.text() + " of " + repository.text(), std::move(use), std::move(words), [=, this] {
+      "HEAD of the blob " + digest.text() + " of " + repository.text(), std::move(action), std::move(format),
+      [=, this] {
         return reference_.has_blob(repository, digest) ? digest.text() : std::string(to_string(ErrorCode::not_found));
       });
 }
 
 io::Task<void> OracleRun::get_blob(oci::RepositoryName repository, oci::Digest digest) {
-  Use<std::string> use = [=](registry::Registry& registry) {
+  Request<std::string> action = [=](registry::Registry& registry) {
     return read_blob(registry, client(), repository, digest);
   };
   co_await compare<std::string>(
-      "GET of the blob " + digest.text() + " of " + repository.text(), std::move(use),
+      "GET of the blob " + digest.text() + " of " + repository.text(), std::move(action),
       [](const std::string& bytes) { return sha256(bytes).text(); },
       [=, this] {
         return reference_.has_blob(repository, digest) ? digest.text() : std::string(to_string(ErrorCode::not_found));
@@ -154,8 +157,10 @@ io::Task<void> OracleRun::get_blob(oci::RepositoryName repository, oci::Digest d
 io::Task<void> OracleRun::delete_blob() {
   const auto repository = draw_repository();
   const auto digest = draw_blob().first;
-  Use<void> use = [=](registry::Registry& registry) { return registry.delete_blob(client(), repository, digest); };
-  co_await compare<void>("DELETE of the blob " + digest.text() + " of " + repository.text(), std::move(use), {},
+  Request<void> action = [=](registry::Registry& registry) {
+    return registry.delete_blob(client(), repository, digest);
+  };
+  co_await compare<void>("DELETE of the blob " + digest.text() + " of " + repository.text(), std::move(action), {},
                          [=, this] { return done_or(reference_.delete_blob(repository, digest)); });
 }
 
@@ -164,21 +169,24 @@ io::Task<void> OracleRun::mount() {
   const auto digest = draw_blob().first;
   std::optional<oci::RepositoryName> from;
   if (random_.one_in(2)) from = draw_repository();
-  Use<bool> use = [=](registry::Registry& registry) { return registry.mount_blob(client(), repository, digest, from); };
-  const auto words = [](bool mounted) { return std::string(mounted ? "mounted" : "no source"); };
+  Request<bool> action = [=](registry::Registry& registry) {
+    return registry.mount_blob(client(), repository, digest, from);
+  };
+  const auto format = [](bool mounted) { return std::string(mounted ? "mounted" : "no source"); };
   co_await compare<bool>(
-      "mount of " + digest.text() + " into " + repository.text(), std::move(use),
-      [words](const bool& mounted) { return words(mounted); },
-      [=, this] { return words(reference_.mount(repository, from, digest)); },
-      // A member that cannot have the bytes lets the client push them (ADR 0006); so may any registry.
-      [=, this](std::size_t member, const std::string& told) {
-        return told == words(false) && (options_.cuts || options_.crashes) && !cluster_.has_file(member, digest);
+      "mount of " + digest.text() + " into " + repository.text(), std::move(action),
+      [format](const bool& mounted) { return format(mounted); },
+      [=, this] { return format(reference_.mount(repository, from, digest)); },
+      // A member that cannot obtain the bytes may decline the mount, as any registry may (ADR 0006).
+      [=, this](std::size_t member, const std::string& response) {
+        return response == format(false) && (options_.partitions || options_.crashes) &&
+               !cluster_.has_file(member, digest);
       });
 }
 
 // ---- manifests --------------------------------------------------------------------------------------------------
 
-// Of an index, its parts first.
+// Pushes an image with its blobs. For an index, pushes the child manifests first.
 io::Task<void> OracleRun::push_image() {
   const auto repository = draw_repository();
   const Image image = draw_known();
@@ -189,12 +197,13 @@ io::Task<void> OracleRun::push_image() {
   for (const auto& child : image.children) {
     co_await put_manifest(repository, {.image = *std::ranges::find(images_, child, &Image::digest), .tags = {}}, true);
   }
-  co_await put_manifest(repository, {.image = image, .tags = {"t" + std::to_string(random_.below(tag_count))}}, false);
+  co_await put_manifest(repository, {.image = image, .tags = {"t" + std::to_string(random_.below(oracle_tag_count))}},
+                        false);
 }
 
 ReferenceRegistry::Put OracleRun::draw_put(const oci::RepositoryName& repository) {
   ReferenceRegistry::Put push{.image = draw_known(), .tags = {}};
-  for (int i = 0; i < tag_count; ++i) {
+  for (int i = 0; i < oracle_tag_count; ++i) {
     if (random_.one_in(3)) push.tags.push_back("t" + std::to_string(i));
   }
   if (push.tags.empty()) return push;
@@ -205,7 +214,7 @@ ReferenceRegistry::Put OracleRun::draw_put(const oci::RepositoryName& repository
   return push;
 }
 
-// Whatever of it is there, and at once what lists show of it.
+// Pushes a manifest whose blobs may be missing, then immediately checks the affected listings.
 io::Task<void> OracleRun::put() {
   const auto repository = draw_repository();
   const auto push = draw_put(repository);
@@ -232,47 +241,48 @@ io::Task<void> OracleRun::put_manifest(oci::RepositoryName repository, Reference
   }
   if (push.if_match) request += " over " + push.if_match->text();
   if (push.if_none_match) request += " over nothing";
-  Use<registry::ManifestPushed> use = [=](registry::Registry& registry) {
+  Request<registry::ManifestPushed> action = [=](registry::Registry& registry) {
     return registry.put_manifest(client(), repository, body);
   };
-  Words<registry::ManifestPushed> words = [subject = push.image.subject](const auto& put) {
+  Formatter<registry::ManifestPushed> format = [subject = push.image.subject](const auto& put) {
     return std::string(put.subject == subject ? "done" : "done with another subject");
   };
-  co_await compare<registry::ManifestPushed>(std::move(request), std::move(use), std::move(words),
+  co_await compare<registry::ManifestPushed>(std::move(request), std::move(action), std::move(format),
                                              [=, this] { return done_or(reference_.put(repository, push)); });
 }
 
 io::Task<void> OracleRun::get(oci::RepositoryName repository, oci::Reference reference) {
-  Use<registry::ManifestContent> use = [=](registry::Registry& registry) {
+  Request<registry::ManifestContent> action = [=](registry::Registry& registry) {
     return registry.get_manifest(client(), repository, reference);
   };
-  Words<registry::ManifestContent> words = [](const auto& content) { return sha256(*content.body).text(); };
-  co_await compare<registry::ManifestContent>(
-      "GET of " + oci::to_string(reference) + " of " + repository.text(), std::move(use), std::move(words), [=, this] {
-        const auto found = reference_.find(repository, reference);
-        return found ? found->text() : std::string(to_string(ErrorCode::not_found));
-      });
+  Formatter<registry::ManifestContent> format = [](const auto& content) { return sha256(*content.body).text(); };
+  co_await compare<registry::ManifestContent>("GET of " + oci::to_string(reference) + " of " + repository.text(),
+                                              std::move(action), std::move(format), [=, this] {
+                                                const auto found = reference_.find(repository, reference);
+                                                return found ? found->text()
+                                                             : std::string(to_string(ErrorCode::not_found));
+                                              });
 }
 
 io::Task<void> OracleRun::remove() {
   const auto repository = draw_repository();
   const auto reference = draw_reference();
-  Use<void> use = [=](registry::Registry& registry) {
+  Request<void> action = [=](registry::Registry& registry) {
     return registry.delete_manifest(client(), repository, reference);
   };
-  co_await compare<void>("DELETE of " + oci::to_string(reference) + " of " + repository.text(), std::move(use), {},
+  co_await compare<void>("DELETE of " + oci::to_string(reference) + " of " + repository.text(), std::move(action), {},
                          [=, this] { return done_or(reference_.remove(repository, reference)); });
 }
 
 // ---- lists ------------------------------------------------------------------------------------------------------
 
 io::Task<void> OracleRun::list_tags(oci::RepositoryName repository, registry::Page page) {
-  Use<registry::NameList> use = [=](registry::Registry& registry) {
+  Request<registry::NameList> action = [=](registry::Registry& registry) {
     return registry.list_tags(client(), repository, page);
   };
-  Words<registry::NameList> words = [](const auto& list) { return words_of(list.names, list.more); };
+  Formatter<registry::NameList> format = [](const auto& list) { return format_list(list.names, list.more); };
   co_await compare<registry::NameList>("the tags of " + repository.text() + " after \"" + page.after + "\"",
-                                       std::move(use), std::move(words), [=, this] {
+                                       std::move(action), std::move(format), [=, this] {
                                          const auto tags = reference_.tags(repository);
                                          return tags ? page_of(*tags, page)
                                                      : std::string(to_string(ErrorCode::not_found));
@@ -280,37 +290,37 @@ io::Task<void> OracleRun::list_tags(oci::RepositoryName repository, registry::Pa
 }
 
 io::Task<void> OracleRun::list_repositories(registry::Page page) {
-  Use<registry::NameList> use = [=](registry::Registry& registry) {
+  Request<registry::NameList> action = [=](registry::Registry& registry) {
     return registry.list_repositories(client(), page);
   };
-  Words<registry::NameList> words = [](const auto& list) { return words_of(list.names, list.more); };
-  co_await compare<registry::NameList>("the repositories after \"" + page.after + "\"", std::move(use),
-                                       std::move(words),
+  Formatter<registry::NameList> format = [](const auto& list) { return format_list(list.names, list.more); };
+  co_await compare<registry::NameList>("the repositories after \"" + page.after + "\"", std::move(action),
+                                       std::move(format),
                                        [=, this] { return page_of(reference_.repositories(), page); });
 }
 
 io::Task<void> OracleRun::list_referrers(oci::RepositoryName repository, oci::Digest subject,
                                          std::vector<std::string> types, registry::Page page) {
-  Use<registry::ReferrerList> use = [=](registry::Registry& registry) {
+  Request<registry::ReferrerList> action = [=](registry::Registry& registry) {
     return registry.list_referrers(client(), repository, subject, types, page);
   };
-  Words<registry::ReferrerList> words = [](const auto& list) {
+  Formatter<registry::ReferrerList> format = [](const auto& list) {
     std::vector<std::string> digests;
     for (const auto& one : list.referrers) digests.push_back(one.descriptor.digest.text());
-    return words_of(digests, list.more);
+    return format_list(digests, list.more);
   };
-  const bool any = types.empty() || std::ranges::find(types, signature) != types.end();
+  const bool any = types.empty() || std::ranges::find(types, signature_type) != types.end();
   co_await compare<registry::ReferrerList>(
       "the referrers of " + subject.text() + " in " + repository.text() + " after \"" + page.after + "\"",
-      std::move(use), std::move(words), [=, this] {
+      std::move(action), std::move(format), [=, this] {
         return page_of(any ? reference_.referrers(repository, subject) : std::vector<std::string>(), page);
       });
 }
 
-// ---- the course of a run ----------------------------------------------------------------------------------------
+// ---- main loop --------------------------------------------------------------------------------------------------
 
 oci::Reference OracleRun::draw_reference() {
-  if (random_.one_in(2)) return *oci::Tag::parse("t" + std::to_string(random_.below(tag_count)));
+  if (random_.one_in(2)) return *oci::Tag::parse("t" + std::to_string(random_.below(oracle_tag_count)));
   return draw_known().digest;
 }
 
@@ -341,11 +351,11 @@ io::Task<void> OracleRun::any_request() {
     case 10: return get(draw_repository(), draw_reference());
     case 11:
     case 12: return remove();
-    case 13: return list_tags(draw_repository(), draw_page("t" + std::to_string(random_.below(tag_count))));
+    case 13: return list_tags(draw_repository(), draw_page("t" + std::to_string(random_.below(oracle_tag_count))));
     case 14: return list_repositories(draw_page(draw_repository().text()));
     default: {
       std::vector<std::string> types;
-      if (random_.one_in(2)) types.emplace_back(random_.one_in(2) ? signature : other_type);
+      if (random_.one_in(2)) types.emplace_back(random_.one_in(2) ? signature_type : other_type);
       return list_referrers(draw_repository(), draw_known().digest, std::move(types),
                             draw_page(draw_known().digest.text()));
     }
@@ -355,22 +365,22 @@ io::Task<void> OracleRun::any_request() {
 io::Task<void> OracleRun::work() {
   for (std::size_t i = 0; i < options_.operations; ++i) {
     if (restored_ && i == backup_at_) back_up();
-    if (restored_ && i == restore_at_) set_back();
+    if (restored_ && i == restore_at_) restore_etcd();
     co_await any_request();
-    if (random_.one_in(2)) continue;  // at once, through a member that may not have heard of it
-    auto slept = co_await io::sleep_for(std::chrono::milliseconds(random_.below(longest_pause_ms)));
+    if (random_.one_in(2)) continue;  // No pause, so the next member may still be behind.
+    auto slept = co_await io::sleep_for(std::chrono::milliseconds(random_.below(max_request_pause_ms)));
     if (!slept) co_return;
   }
 }
 
-// Through every member, all there is.
+// Reads all content through every member.
 io::Task<void> OracleRun::compare_all() {
   for (std::size_t member = 0; member < cluster_.size(); ++member) {
-    asked_ = member;
+    fixed_member_ = member;
     co_await list_repositories({});
     for (const auto& repository : repositories_) {
       co_await list_tags(repository, {});
-      for (int i = 0; i < tag_count; ++i) co_await get(repository, *oci::Tag::parse("t" + std::to_string(i)));
+      for (int i = 0; i < oracle_tag_count; ++i) co_await get(repository, *oci::Tag::parse("t" + std::to_string(i)));
       for (const Image& image : images_) {
         co_await get(repository, image.digest);
         co_await list_referrers(repository, image.digest, {}, {});
@@ -380,54 +390,54 @@ io::Task<void> OracleRun::compare_all() {
   }
 }
 
-void OracleRun::disturb() {
+void OracleRun::inject_faults() {
   if (faults_.one_in(2)) cluster_.heal();
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     if (!cluster_.running(i) && faults_.one_in(2)) cluster_.start(i);
   }
-  if (cloned_) disturb_clones();
+  if (cloned_) inject_clone_faults();
   const std::size_t one = faults_.below(cluster_.size());
   const std::size_t other = faults_.below(cluster_.size());
   if (options_.crashes && faults_.one_in(5) && cluster_.running(one)) {
     ++crashes_;
     cluster_.kill(one, faults_.one_in(2) ? Loss::unsynced : Loss::nothing);
-    misled_.erase(one);
+    saw_lost_writes_.erase(one);
   }
-  if (options_.cuts && faults_.one_in(5) && one != other) cluster_.cut(one, other);
-  if (options_.cuts && faults_.one_in(8)) cluster_.cut_from_etcd(other);
-  if (!options_.warts) return;
-  if (faults_.one_in(3)) cluster_.etcd().set_warts(draw_warts(faults_));
+  if (options_.partitions && faults_.one_in(5) && one != other) cluster_.cut(one, other);
+  if (options_.partitions && faults_.one_in(8)) cluster_.cut_from_etcd(other);
+  if (!options_.etcd_faults) return;
+  if (faults_.one_in(3)) cluster_.etcd().set_faults(draw_etcd_faults(faults_));
   if (faults_.one_in(12)) {
     cluster_.etcd().compact(cluster_.etcd().state().revision);
-    misled_.clear();  // what a view lacks cannot be told from what went with the history
+    saw_lost_writes_.clear();  // After a compaction, a member cannot tell lost writes from compacted history.
   }
   if (faults_.one_in(12)) cluster_.etcd().break_watches();
   if (faults_.one_in(20)) cluster_.etcd().set_available(false);
 }
 
-void OracleRun::mend() {
-  cluster_.etcd().set_warts({});
+void OracleRun::heal_all() {
+  cluster_.etcd().set_faults({});
   cluster_.heal();
   cluster_.start_all();
-  if (cloned_) mend_clones();
+  if (cloned_) remove_clones();
 }
 
 void OracleRun::run_all() {
-  constexpr io::Duration patience = std::chrono::minutes(3);
+  constexpr io::Duration join_timeout = std::chrono::minutes(3);
   cluster_.start_all();
-  if (!cluster_.wait_until_joined(patience)) {
-    violation("the cluster does not come together");
+  if (!cluster_.wait_until_joined(join_timeout)) {
+    violation("the cluster did not form before any fault was injected");
     return;
   }
   {
     io::TaskScope scope(executor_);
     scope.spawn("client", work());
-    run_disturbed(world_, scope, faults_, [this] { disturb(); });
+    run_with_faults(world_, scope, faults_, [this] { inject_faults(); });
   }
-  mend();
-  if (!cluster_.wait_until_joined(patience)) {
-    cluster_.tell_status();
-    violation("the cluster does not come together, long after all was mended");
+  heal_all();
+  if (!cluster_.wait_until_joined(join_timeout)) {
+    cluster_.log_status();
+    violation("the cluster did not recover after all faults were healed");
     return;
   }
   const std::size_t one = disasters_.below(cluster_.size());

@@ -1,14 +1,14 @@
-// OracleRun: one client that asks members of a cluster, drawn at random, for everything that the distribution
-// specification has, while members crash, wires are cut and etcd shows its warts; every answer must be the one that a
-// tiny reference registry gives (reference_registry.h). Preconditions, several tags in one push, lists by pages and
-// filters, deletes, mounts: what they come to must not depend on the member that is asked, nor on what it went through.
+// OracleRun checks every response of a cluster against ReferenceRegistry. One client sends all kinds of distribution
+// requests (conditional pushes, pushes with several tags, paginated and filtered listings, deletes and mounts) to
+// random members while members crash, the network is partitioned and etcd misbehaves. A response must not depend on
+// which member serves it or on the faults that the member has seen.
 //
-// In half of all runs etcd is restored from a backup, of long ago or of a moment ago, as after a voter that forgot.
-// What came since is lost; so the reference is set back too, and every answer must be the older state's from then on.
-// In half of them machines are cloned: a second process takes itself for a member that lives, and must change nothing.
+// In half of the runs, etcd is restored from an old or a very recent backup. The reference is rolled back with it, and
+// all later responses must reflect the restored state. Independently, half of the runs start clones, which are second
+// processes with a member's identity. A clone must not affect any response.
 //
-// A request whose outcome was not told is asked again until one is; the second time it may come to what it comes to
-// where it was carried out already. The cluster's grace time must be longer than the run: nothing is collected.
+// A request with an unknown outcome is retried until it gets a definite response, which may then be the response to a
+// repeated request. The cluster's grace period must be longer than the run, so that nothing is garbage-collected.
 #pragma once
 
 #include <functional>
@@ -18,46 +18,46 @@
 #include <type_traits>
 #include <vector>
 
-#include "sim/workloads/answer.h"
 #include "sim/checkers/reference_registry.h"
 #include "sim/sim_cluster.h"
+#include "sim/workloads/answer.h"
 
 namespace hansa::sim {
 
 struct OracleOptions {
   std::size_t operations = 100;
   bool crashes = true;
-  bool cuts = true;
-  bool warts = true;
-  bool restores = true;  // of etcd
-  bool clones = true;    // of members
+  bool partitions = true;
+  bool etcd_faults = true;
+  bool restores = true;  // Restores of etcd.
+  bool clones = true;    // Clones of members.
 };
 
 class OracleRun {
  public:
-  // `cluster` is not started yet.
+  // REQUIRES: `cluster` is not started.
   OracleRun(World& world, SimCluster& cluster, OracleOptions options = {});
 
-  // Starts the cluster, runs the requests, mends everything and compares all there is through every member.
+  // Starts the cluster, runs the requests, heals all faults and then compares all content through every member.
   void run_all();
 
   const std::vector<std::string>& violations() const { return violations_; }
-  std::uint64_t acknowledged() const { return acknowledged_; }  // requests that were answered as they should be
+  std::uint64_t acknowledged() const { return acknowledged_; }  // Requests with a correct response.
   std::uint64_t crashes() const { return crashes_; }
 
  private:
   template <class T>
-  using Use = std::function<io::Task<Result<T>>(registry::Registry&)>;
+  using Request = std::function<io::Task<Result<T>>(registry::Registry&)>;
   template <class T>
-  using Words = std::function<std::string(const std::conditional_t<std::is_void_v<T>, bool, T>&)>;
+  using Formatter = std::function<std::string(const std::conditional_t<std::is_void_v<T>, bool, T>&)>;
 
-  // Whether a member may say this whatever the reference says; nothing happened then.
-  using MayAnswer = std::function<bool(std::size_t member, const std::string& told)>;
-  // Asks until the outcome is told. `words`: of a success that says something; `reference`: the same of the reference
-  // registry, which it changes as the request does.
+  // Returns true if a member may give this response regardless of the reference. Such a request has no effect.
+  using MayAnswer = std::function<bool(std::size_t member, const std::string& response)>;
+  // Retries the request until it gets a definite response, and compares that with the reference. `format` converts a
+  // successful result to text. `reference` applies the request to the reference registry and returns the expected text.
   template <class T>
-  io::Task<void> compare(std::string request, Use<T> use, Words<T> words, std::function<std::string()> reference,
-                         MayAnswer may_answer = {});
+  io::Task<void> compare(std::string request, Request<T> action, Formatter<T> format,
+                         std::function<std::string()> reference, MayAnswer may_answer = {});
   io::Task<void> work();
   io::Task<void> any_request();
   io::Task<void> compare_all();
@@ -83,16 +83,16 @@ class OracleRun {
   oci::Reference draw_reference();
   const std::pair<const oci::Digest, std::string>& draw_blob();
   registry::Page draw_page(std::string after);
-  std::size_t draw_member() { return asked_ ? *asked_ : random_.below(cluster_.size()); }
-  void disturb();
-  void mend();
+  std::size_t draw_member() { return fixed_member_ ? *fixed_member_ : random_.below(cluster_.size()); }
+  void inject_faults();
+  void heal_all();
   void violation(const std::string& what);
 
   // oracle_disasters.cc
   void back_up();
-  void set_back();
-  void disturb_clones();
-  void mend_clones();
+  void restore_etcd();
+  void inject_clone_faults();
+  void remove_clones();
   void restart_displaced();
   void check_clone(std::size_t member);
   void check_members();
@@ -106,15 +106,15 @@ class OracleRun {
   std::vector<Image> images_;  // all that this run pushes
   std::vector<oci::RepositoryName> repositories_;
   ReferenceRegistry reference_;
-  std::optional<std::size_t> asked_;  // the only member that is asked
+  std::optional<std::size_t> fixed_member_;  // If set, all requests go to this member.
   SimRandom disasters_;
   const bool restored_;
   const bool cloned_;
-  std::size_t backup_at_ = 0;   // so many requests before it
-  std::size_t restore_at_ = 0;  // the same
+  std::size_t backup_at_ = 0;   // Requests before the backup.
+  std::size_t restore_at_ = 0;  // Requests before the restore.
   EtcdBackup backup_;
-  ReferenceRegistry backed_up_;   // the reference at that time
-  std::set<std::size_t> misled_;  // members that had seen what was lost, and have run since
+  ReferenceRegistry backed_up_;            // The reference at the time of the backup.
+  std::set<std::size_t> saw_lost_writes_;  // Members that saw writes lost by the restore and have not restarted since.
   std::vector<std::string> violations_;
   std::uint64_t acknowledged_ = 0;
   std::uint64_t crashes_ = 0;

@@ -1,13 +1,14 @@
-// PushPull: clients that push, retag, mount, pull and delete images on one node while collection runs, and a model of
-// what they were promised.
+// PushPull is the simulator's single-node workload. Clients push, retag, mount, pull and delete images while garbage
+// collection runs and the node crashes. A model tracks what each client was promised (see docs/design/promises.md):
+// - Acknowledged content is complete after any crash (P1, P2).
+// - Bodies and ranges match their digest, even if the file is corrupt (P4).
+// - Garbage collection removes nothing that is needed, and eventually everything else (P7).
+// - Deletes are final (P8).
 //
-// Checked: P1 and P2 (what was acknowledged is there, whole, after any crash), P4 (bytes are those of their digest, of
-// ranges too, and rot is no exception), P7 (collection takes nothing that is needed, and everything else in the end),
-// P8 (deletes are final).
-// An answer that was cut off is ambiguous: it happened once or not at all, and the model keeps both.
+// A request that a crash interrupts took effect once or not at all, and the model allows both.
 //
-// push_pull.cc has what clients do as a rule, push_pull_corners.cc what they do at times, push_pull_course.cc what
-// disturbs them and what is checked in the end.
+// The main operations are in push_pull.cc and the less common ones in push_pull_corners.cc. Fault injection and the
+// final checks are in push_pull_faults.cc.
 #pragma once
 
 #include <cstdint>
@@ -18,25 +19,25 @@
 #include <string>
 #include <vector>
 
-#include "sim/workloads/image.h"
 #include "sim/sim_node.h"
+#include "sim/workloads/image.h"
 
 namespace hansa::sim {
 
 struct PushPullOptions {
   std::size_t clients = 3;
-  std::size_t operations = 25;                   // of each client
-  io::Duration grace = std::chrono::seconds(4);  // the node's
+  std::size_t operations = 25;                   // Per client.
+  io::Duration grace = std::chrono::seconds(4);  // The node's GC grace period.
   bool crashes = true;
   bool disk_faults = true;
-  bool rot = true;
+  bool corruption = true;
 };
 
 class PushPull {
  public:
   PushPull(World& world, SimNode& node, PushPullOptions options);
 
-  // Runs the workload to its end, heals, waits until collection has settled, and checks everything.
+  // Runs the workload, heals all faults, waits for garbage collection to finish and runs the checks.
   void run_all();
 
   const std::vector<std::string>& violations() const { return violations_; }
@@ -44,29 +45,29 @@ class PushPull {
   std::uint64_t crashes() const { return crashes_; }
 
  private:
-  // What a tag may show; an empty optional is "nothing".
-  using Possible = std::set<std::optional<oci::Digest>>;
-  // An upload whose bytes were taken and that nobody has finished.
+  // The values that a tag may have. nullopt means that the tag may be absent.
+  using PossibleValues = std::set<std::optional<oci::Digest>>;
+  // An upload that has received data but was not finished.
   struct Unfinished {
     std::string session;
     std::string content;
-    std::uint64_t power_cuts = 0;  // before its bytes were taken
+    std::uint64_t power_cuts = 0;  // The count before its data was sent.
   };
   struct Client {
     Client(std::size_t n, oci::RepositoryName name, std::uint64_t seed)
         : number(n), repository(std::move(name)), random(seed, repository.text()) {}
     std::size_t number;
     oci::RepositoryName repository;
-    std::map<std::string, Possible> tags;
-    std::map<oci::Digest, Image> images;  // ever pushed
-    std::set<oci::Digest> erased;         // manifests whose DELETE was acknowledged, and that were not pushed since
+    std::map<std::string, PossibleValues> tags;
+    std::map<oci::Digest, Image> images;  // All images ever pushed.
+    std::set<oci::Digest> erased;         // Manifests that were deleted and not pushed again.
     std::vector<Unfinished> unfinished;
-    std::size_t crowds = 0;
+    std::size_t tag_groups = 0;
     std::size_t done = 0;
     SimRandom random;
   };
-  // A stored blob of which a bit was turned.
-  struct Rotten {
+  // A stored blob with one flipped bit at offset `at`.
+  struct CorruptedBlob {
     Client* client = nullptr;
     oci::Digest digest;
     std::string content;
@@ -93,38 +94,38 @@ class PushPull {
   // push_pull_corners.cc
   io::Task<void> leave_upload(Client& client);
   io::Task<void> resume_upload(Client& client);
-  io::Task<void> finish_again(Client& client, std::string session, oci::Digest digest);
-  io::Task<void> push_crowd(Client& client);
-  io::Task<void> pull_crowd(Client& client, std::uint64_t crowd);
+  io::Task<void> retry_final_put(Client& client, std::string session, oci::Digest digest);
+  io::Task<void> push_many_tags(Client& client);
+  io::Task<void> pull_many_tags(Client& client, std::uint64_t tag_group);
   io::Task<void> race(Client& client);
   io::Task<void> put_racing(Client& client, const Image& image, bool* done);
   io::Task<void> delete_racing(Client& client, oci::Digest digest, bool manifest, bool* done);
   io::Task<void> delete_unneeded(Client& client, const Image& image);
-  io::Task<void> check_rotten(const Rotten& rotten);
+  io::Task<void> check_corrupted_blob(const CorruptedBlob& corrupted);
 
-  // push_pull_course.cc
+  // push_pull_faults.cc
   io::Task<void> check_all();
-  void disturb();
-  void run_part(io::TaskScope& scope);
-  bool start_again();
-  std::optional<Rotten> let_rot();
+  void inject_faults();
+  void run_until_crash(io::TaskScope& scope);
+  bool restart_and_check();
+  std::optional<CorruptedBlob> corrupt_blob();
   std::set<std::string> needed_files() const;
   void check_disk();
 
   std::string pick_tag(Client& client) { return "t" + std::to_string(client.random.below(4)); }
-  Possible& possible_of(Client& client, const std::string& tag) {
-    return client.tags.try_emplace(tag, Possible{std::nullopt}).first->second;
+  PossibleValues& possible_of(Client& client, const std::string& tag) {
+    return client.tags.try_emplace(tag, PossibleValues{std::nullopt}).first->second;
   }
   auth::Access access(const Client& client) const;
-  // True when the answer counts: the node's life in which the request began still goes on.
-  bool counts(std::uint64_t life) const { return life == node_.life(); }
+  // Returns true if the node has not stopped since `incarnation`. Otherwise the client must ignore the response.
+  bool still_running(std::uint64_t incarnation) const { return incarnation == node_.incarnation(); }
   void violation(const Client& client, const std::string& what);
 
   World& world_;
   SimNode& node_;
   PushPullOptions options_;
   SimRandom random_;
-  SimRandom of_process_;
+  SimRandom process_random_;
   std::deque<Client> clients_;
   std::vector<std::string> violations_;
   std::uint64_t acknowledged_ = 0;
@@ -132,7 +133,7 @@ class PushPull {
   std::uint64_t power_cuts_ = 0;
 };
 
-// What disturb() makes the disk say, and no statement on what is stored.
+// Returns true for errors caused by injected disk faults, which imply nothing about the stored content.
 inline bool is_fault(const Error& error) {
   return error.code == ErrorCode::io || error.code == ErrorCode::out_of_space;
 }

@@ -1,4 +1,4 @@
-// A blob's bytes, as a client reads them.
+// Reads a blob as a client would.
 #pragma once
 
 #include <string>
@@ -8,10 +8,11 @@
 
 namespace hansa::sim {
 
-// The whole of it. On the member's executor, for its reader ends with it.
-inline io::Task<Result<std::string>> read_blob(registry::Registry& registry, auth::Access who,
+// Returns the complete content. Must run on the member's executor, because the reader cannot outlive the member.
+inline io::Task<Result<std::string>> read_blob(registry::Registry& registry, auth::Access credentials,
                                                oci::RepositoryName repository, oci::Digest digest) {
-  HANSA_CO_TRY(const auto blob, co_await registry.get_blob(std::move(who), std::move(repository), std::move(digest)));
+  HANSA_CO_TRY(const auto blob,
+               co_await registry.get_blob(std::move(credentials), std::move(repository), std::move(digest)));
   std::string bytes(blob.reader->size(), '\0');
   std::size_t at = 0;
   while (at < bytes.size()) {

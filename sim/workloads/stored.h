@@ -1,4 +1,4 @@
-// What lies in a node's directory of blobs, whatever the node itself says.
+// Inspects a node's blob directory directly, without relying on the node.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace hansa::sim {
 
-// The files of blobs with sha256 digests and those beside them, by name; each begins with the digest's hex digits.
+// Returns the names of all sha256 blob files and their sidecars. Each name starts with the digest's hex digits.
 inline std::vector<std::string> stored_files(SimDisk& disk) {
   const std::string root = "/data/blobs/sha256";
   std::vector<std::string> names;
@@ -21,6 +21,6 @@ inline std::vector<std::string> stored_files(SimDisk& disk) {
   }
   return names;
 }
-inline constexpr std::size_t digits_of_stored = 64;
+inline constexpr std::size_t sha256_hex_digits = 64;
 
 }  // namespace hansa::sim

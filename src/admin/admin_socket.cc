@@ -15,14 +15,14 @@
 
 #include "io/wait.h"
 
-namespace hansa::server {
+namespace hansa::admin {
 namespace {
 
 constexpr int backlog = 4;
-constexpr std::size_t longest_command = 4096;                              // bytes
-constexpr std::size_t most_told = std::size_t{16} * 1024 * 1024;           // bytes of one answer
-constexpr io::Duration between_progress = std::chrono::milliseconds(500);  // of the lines
-constexpr timeval patience{.tv_sec = 5, .tv_usec = 0};                     // of one read or write of the socket
+constexpr std::size_t max_command_bytes = 4096;                          // Bytes.
+constexpr std::size_t max_detail_bytes = std::size_t{16} * 1024 * 1024;  // Per response.
+constexpr io::Duration progress_interval = std::chrono::milliseconds(500);
+constexpr timeval socket_timeout{.tv_sec = 5, .tv_usec = 0};  // For one read or write.
 
 class Descriptor {
  public:
@@ -39,7 +39,7 @@ class Descriptor {
   int fd_;
 };
 
-// The address of a path of any length: the directory is reached through its descriptor.
+// sun_path is short, so the address refers to the directory through a descriptor. This supports paths of any length.
 struct Address {
   Descriptor directory;
   sockaddr_un socket{};
@@ -48,33 +48,33 @@ struct Address {
 Result<Address> address_in(const std::string& root) {
   Address address{.directory = Descriptor(::open(root.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC))};
   if (address.directory.get() < 0) return errno_error(errno, root);
-  const std::string path = "/proc/self/fd/" + std::to_string(address.directory.get()) + "/" + std::string(control_name);
+  const std::string path = "/proc/self/fd/" + std::to_string(address.directory.get()) + "/" + std::string(socket_name);
   address.socket.sun_family = AF_UNIX;
   std::memcpy(static_cast<char*>(address.socket.sun_path), path.c_str(), path.size() + 1);
   return address;
 }
 
-void set_patience(int socket) {
-  ::setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-  ::setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+void set_timeouts(int socket) {
+  ::setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &socket_timeout, sizeof socket_timeout);
+  ::setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &socket_timeout, sizeof socket_timeout);
 }
 
 std::string read_command(int connection) {
   std::string command;
   char c = 0;
-  while (command.size() < longest_command && ::recv(connection, &c, 1, 0) == 1 && c != '\n') command += c;
+  while (command.size() < max_command_bytes && ::recv(connection, &c, 1, 0) == 1 && c != '\n') command += c;
   return command;
 }
 
 void send_all(int connection, std::string_view text) {
   while (!text.empty()) {
     const ssize_t sent = ::send(connection, text.data(), text.size(), MSG_NOSIGNAL);
-    if (sent <= 0) return;  // the asker went away
+    if (sent <= 0) return;  // The client disconnected.
     text.remove_prefix(static_cast<std::size_t>(sent));
   }
 }
 
-// From an event loop: what does not fit is dropped, the next line tells more.
+// Sends without blocking the event loop. A dropped progress line is harmless, because the next one supersedes it.
 void send_some(int connection, const std::string& text) {
   static_cast<void>(::send(connection, text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT));
 }
@@ -93,13 +93,14 @@ std::string summary(const Result<blob::ScrubReport>& report) {
 }  // namespace
 
 Result<std::unique_ptr<AdminSocket>> AdminSocket::open(const std::string& root) {
-  const std::string path = root + "/" + std::string(control_name);
-  // The caller holds the lock of the root, so a socket that lies there is of a process that is gone.
+  const std::string path = root + "/" + std::string(socket_name);
+  // The caller holds the lock of the data directory, so an existing socket belongs to a dead process.
   if (::unlink(path.c_str()) != 0 && errno != ENOENT) return errno_error(errno, path);
   HANSA_TRY(const Address address, address_in(root));
   Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (socket.get() < 0) return errno_error(errno, "socket");
-  // Before bind(): the file gets the mode of the socket, so that nobody slips in between.
+  // bind() gives the file the socket's mode. Setting the mode first leaves no window in which another user could
+  // connect.
   if (::fchmod(socket.get(), 0600) != 0) return errno_error(errno, path);
   if (::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address.socket), sizeof address.socket) != 0 ||
       ::listen(socket.get(), backlog) != 0) {
@@ -123,13 +124,13 @@ io::Task<std::string> answer_scrub(int connection, const std::string& rate, Admi
   std::uint64_t bytes = 0;
   const auto [end, error] = std::from_chars(rate.data(), rate.data() + rate.size(), bytes);
   if (!rate.empty() && (error != std::errc{} || end != rate.data() + rate.size())) {
-    co_return "error a scrub's rate is a number of bytes a second, not \"" + rate + "\"\n";
+    co_return "error the scrub rate must be a number of bytes per second, not \"" + rate + "\"\n";
   }
-  services.log.info("scrub asked for", {{"bytes a second", bytes}});
+  services.log.info("received a scrub request", {{"bytes_per_second", bytes}});
   io::MonotonicTime last{};
   std::function<void(const blob::ScrubReport&)> progress = [connection, &clock = services.clock,
                                                             &last](const blob::ScrubReport& now) {
-    if (clock.monotonic() - last < between_progress) return;
+    if (clock.monotonic() - last < progress_interval) return;
     last = clock.monotonic();
     send_some(connection, "progress " + std::to_string(now.checked) + " " + std::to_string(now.checked_bytes) + "\n");
   };
@@ -137,15 +138,15 @@ io::Task<std::string> answer_scrub(int connection, const std::string& rate, Admi
   co_return summary(report);
 }
 
-// Lines for the asker, up to a limit.
-class Told {
+// Collects the detail lines of a response, up to max_detail_bytes.
+class DetailLines {
  public:
   std::function<void(const std::string&)> sink() {
     return [this](const std::string& line) {
-      if (text_.size() < most_told) {
+      if (text_.size() < max_detail_bytes) {
         text_ += "told " + line + "\n";
       } else if (!std::exchange(full_, true)) {
-        text_ += "told and more, which has no room here\n";
+        text_ += "told (further lines omitted)\n";
       }
     };
   }
@@ -162,19 +163,20 @@ io::Task<std::string> answer_gc_run(AdminServices& services) {
   if (!done) co_return "error " + done.error().message + "\n";
   const node::Status after = services.node.status();
   const std::string others = after.members < 2 ? ""
-                                               : "; one member at a time removes tags and records: if none went "
-                                                 "here, ask the other members";
+                                               : "; only one member at a time removes tags and records, so if none "
+                                                 "were removed here, run this on the other members";
   co_return "answer retention removed " + std::to_string(after.expired_tags - before.expired_tags) +
-      " tags; removed what nothing held: " + std::to_string(after.swept_records - before.swept_records) + " records, " +
+      " tags; garbage collection removed " + std::to_string(after.swept_records - before.swept_records) + " records, " +
       std::to_string(after.swept_blobs - before.swept_blobs) + " files" + others + "\n";
 }
 
 io::Task<std::string> answer_gc_dry_run(AdminServices& services) {
-  Told told;
-  const auto done = co_await services.node.collect_dry(told.sink());
-  if (!done) co_return std::move(told).end_with("error " + done.error().message);
-  co_return std::move(told).end_with(
-      "answer nothing was removed; what only those hold would go in later cycles, each after its own grace time");
+  DetailLines details;
+  const auto done = co_await services.node.collect_dry_run(details.sink());
+  if (!done) co_return std::move(details).end_with("error " + done.error().message);
+  co_return std::move(details).end_with(
+      "answer dry run: nothing was removed; content that only the listed items reference would be removed in later "
+      "cycles, each after its own grace period");
 }
 
 io::Task<std::string> answer_gc_undo(std::string repository, AdminServices& services) {
@@ -184,36 +186,36 @@ io::Task<std::string> answer_gc_undo(std::string repository, AdminServices& serv
     if (!name) co_return "error " + name.error().message + "\n";
     only = *std::move(name);
   }
-  Told told;
-  const auto done = co_await services.node.undo_collection(std::move(only), told.sink());
-  if (!done) co_return std::move(told).end_with("error " + done.error().message);
-  co_return std::move(told).end_with("answer put back " + std::to_string(done->manifests) + " manifests, " +
-                                     std::to_string(done->tags) + " tags, " + std::to_string(done->files) +
-                                     " files; impossible: " + std::to_string(done->impossible));
+  DetailLines details;
+  const auto done = co_await services.node.undo_collection(std::move(only), details.sink());
+  if (!done) co_return std::move(details).end_with("error " + done.error().message);
+  co_return std::move(details).end_with("answer restored " + std::to_string(done->manifests) + " manifests, " +
+                                        std::to_string(done->tags) + " tags, " + std::to_string(done->files) +
+                                        " files; not restorable: " + std::to_string(done->impossible));
 }
 
-io::Task<std::string> answer_gc(std::string words, AdminServices& services) {
+io::Task<std::string> answer_gc(std::string arguments, AdminServices& services) {
   constexpr std::string_view undo = "undo";
-  services.log.info("asked by the operator", {{"command", "gc " + words}});
-  if (words == "run") return answer_gc_run(services);
-  if (words == "dry-run") return answer_gc_dry_run(services);
-  std::string repository = words.size() > undo.size() ? words.substr(undo.size() + 1) : std::string();
+  services.log.info("received an admin command", {{"command", "gc " + arguments}});
+  if (arguments == "run") return answer_gc_run(services);
+  if (arguments == "dry-run") return answer_gc_dry_run(services);
+  std::string repository = arguments.size() > undo.size() ? arguments.substr(undo.size() + 1) : std::string();
   return answer_gc_undo(std::move(repository), services);
 }
 
 io::Task<std::string> answer_backup(std::string directory, AdminServices& services) {
-  services.log.info("asked by the operator", {{"command", "backup " + directory}});
+  services.log.info("received an admin command", {{"command", "backup " + directory}});
   const auto blobs = co_await services.node.back_up(directory);
   if (!blobs) co_return "error " + blobs.error().message + "\n";
-  co_return "answer " + directory + " holds the metadata of this moment and " + std::to_string(*blobs) +
-      " blobs, which are linked: copy the directory to another machine, then delete it\n";
+  co_return "answer " + directory + " contains a metadata snapshot and hard links to " + std::to_string(*blobs) +
+      " blobs; copy the directory to another machine, then delete it\n";
 }
 
-io::Task<std::string> answer_cluster(std::string words, AdminServices& services) {
-  const std::size_t space = words.find(' ');
-  std::string verb = words.substr(0, space);
-  std::string argument = space == std::string::npos ? "" : words.substr(space + 1);
-  services.log.info("asked by the operator", {{"command", "cluster " + words}});
+io::Task<std::string> answer_cluster(std::string arguments, AdminServices& services) {
+  const std::size_t space = arguments.find(' ');
+  std::string verb = arguments.substr(0, space);
+  std::string argument = space == std::string::npos ? "" : arguments.substr(space + 1);
+  services.log.info("received an admin command", {{"command", "cluster " + arguments}});
   auto answer = co_await services.cluster(std::move(verb), std::move(argument));
   if (!answer) co_return "error " + answer.error().message + "\n";
   co_return "answer " + *answer + "\n";
@@ -221,32 +223,33 @@ io::Task<std::string> answer_cluster(std::string words, AdminServices& services)
 
 }  // namespace
 
-io::Task<void> serve_control(int connection, AdminServices& services) {
-  constexpr std::string_view of_cluster = "cluster ";
-  constexpr std::string_view of_gc = "gc ";
-  constexpr std::string_view of_scrub = "scrub ";
-  constexpr std::string_view of_backup = "backup ";
+io::Task<void> serve_connection(int connection, AdminServices& services) {
+  constexpr std::string_view cluster_prefix = "cluster ";
+  constexpr std::string_view gc_prefix = "gc ";
+  constexpr std::string_view scrub_prefix = "scrub ";
+  constexpr std::string_view backup_prefix = "backup ";
   const Descriptor socket(connection);
-  set_patience(socket.get());
+  set_timeouts(socket.get());
   auto read = [fd = socket.get()] { return read_command(fd); };
   const std::string command = co_await io::blocking(io::Pool::metadata, std::move(read));
-  std::string answer = "error there is no command \"" + command + "\"\n";
-  if (command == "scrub" || command.starts_with(of_scrub)) {
-    answer = co_await answer_scrub(socket.get(), command.substr(std::min(command.size(), of_scrub.size())), services);
+  std::string answer = "error unknown command \"" + command + "\"\n";
+  if (command == "scrub" || command.starts_with(scrub_prefix)) {
+    answer =
+        co_await answer_scrub(socket.get(), command.substr(std::min(command.size(), scrub_prefix.size())), services);
   } else if (command == "gc run" || command == "gc dry-run" || command == "gc undo" ||
              command.starts_with("gc undo ")) {
-    answer = co_await answer_gc(command.substr(of_gc.size()), services);
-  } else if (command.starts_with(of_backup)) {
-    answer = co_await answer_backup(command.substr(of_backup.size()), services);
-  } else if (command.starts_with(of_cluster)) {
-    answer = co_await answer_cluster(command.substr(of_cluster.size()), services);
+    answer = co_await answer_gc(command.substr(gc_prefix.size()), services);
+  } else if (command.starts_with(backup_prefix)) {
+    answer = co_await answer_backup(command.substr(backup_prefix.size()), services);
+  } else if (command.starts_with(cluster_prefix)) {
+    answer = co_await answer_cluster(command.substr(cluster_prefix.size()), services);
   }
   auto write = [fd = socket.get(), answer] { send_all(fd, answer); };
   co_await io::blocking(io::Pool::metadata, std::move(write));
 }
 
-Result<void> ask_server(const std::string& root, std::string_view command,
-                        const std::function<void(std::string_view)>& line) {
+Result<void> send_command(const std::string& root, std::string_view command,
+                          const std::function<void(std::string_view)>& line) {
   HANSA_TRY(const Address address, address_in(root));
   const Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (socket.get() < 0) return errno_error(errno, "socket");
@@ -254,8 +257,8 @@ Result<void> ask_server(const std::string& root, std::string_view command,
     const bool absent = errno == ENOENT || errno == ECONNREFUSED;
     if (absent)
       return make_error(ErrorCode::not_found, "no server is running on " + root +
-                                                  ", or it is starting still; its log says what it waits for");
-    return errno_error(errno, root + "/" + std::string(control_name));
+                                                  ", or it is still starting; its log shows what it is waiting for");
+    return errno_error(errno, root + "/" + std::string(socket_name));
   }
   send_all(socket.get(), std::string(command) + "\n");
   std::string rest;
@@ -263,7 +266,7 @@ Result<void> ask_server(const std::string& root, std::string_view command,
   while (true) {
     const ssize_t got = ::recv(socket.get(), buffer.data(), buffer.size(), 0);
     if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return errno_error(errno, "the running server does not answer");
+    if (got < 0) return errno_error(errno, "failed to read the server's response");
     if (got == 0) break;
     rest.append(buffer.data(), static_cast<std::size_t>(got));
     for (std::size_t end = rest.find('\n'); end != std::string::npos; end = rest.find('\n')) {
@@ -274,20 +277,20 @@ Result<void> ask_server(const std::string& root, std::string_view command,
   return {};
 }
 
-Result<std::string> ask_for_answer(const std::string& root, std::string_view command) {
+Result<std::string> request_answer(const std::string& root, std::string_view command) {
   std::string answer;
   std::optional<Error> refused;
-  HANSA_CHECK(ask_server(root, command, [&](std::string_view line) {
+  HANSA_CHECK(send_command(root, command, [&](std::string_view line) {
     constexpr std::string_view good = "answer ";
     constexpr std::string_view bad = "error ";
     if (line.starts_with(good)) answer = std::string(line.substr(good.size()));
     if (line.starts_with(bad)) {
-      refused = make_error(ErrorCode::invalid, "the running server says: " + std::string(line.substr(bad.size())));
+      refused = make_error(ErrorCode::invalid, "server error: " + std::string(line.substr(bad.size())));
     }
   }));
   if (refused) return *refused;
-  if (answer.empty()) return make_error(ErrorCode::disconnected, "the running server ended before it answered");
+  if (answer.empty()) return make_error(ErrorCode::disconnected, "the server closed the connection without a response");
   return answer;
 }
 
-}  // namespace hansa::server
+}  // namespace hansa::admin

@@ -1,16 +1,23 @@
-// The private door of a running server: a Unix socket in its data directory, for commands on the same machine.
+// The admin socket is a Unix socket in the data directory through which local commands reach the running server. Only
+// the user that runs the server can connect (mode 0600).
 //
-// One line goes in ("scrub [BYTES_A_SECOND]", "gc run|dry-run|undo [REPOSITORY]", "backup DIRECTORY", "cluster VERB
-// [ARGUMENT]"), lines come out until the end:
-//   progress BLOBS BYTES     at most a few per second
-//   corrupt DIGEST           a blob that was put away
-//   missing DIGEST           a blob that images need and that has no file; the first thousand
-//   lost BLOBS               how many those are
-//   done BLOBS BYTES         the end of a scrub
-//   told TEXT                what a collection would remove, or an undo cannot put back
-//   answer TEXT              the end of a command of gc, of the cluster or of a backup; JSON where it is data
-//   error MESSAGE            the end of whatever failed
-// Only the user that runs the server may connect (mode 0600).
+// The client sends one request line:
+//   scrub [BYTES_PER_SECOND]
+//   gc run | gc dry-run | gc undo [REPOSITORY]
+//   backup DIRECTORY
+//   cluster VERB [ARGUMENT]
+//
+// The server responds with these lines and closes the connection:
+//   progress BLOBS BYTES     scrub progress, at most a few lines per second
+//   corrupt DIGEST           a blob that was quarantined
+//   unreadable DIGEST        a blob that could not be read
+//   missing DIGEST           a referenced blob without a file (the first thousand)
+//   lost COUNT               the total number of missing blobs
+//   unlisted COUNT           the number of directories and files that could not be listed
+//   done BLOBS BYTES         the last line of a successful scrub
+//   told TEXT                an item that a dry run would remove, or that an undo cannot restore
+//   answer TEXT              the last line of any other successful command; text or JSON
+//   error MESSAGE            the last line of a failed command
 #pragma once
 
 #include <functional>
@@ -22,20 +29,21 @@
 #include "io/scope.h"
 #include "node/node.h"
 
-namespace hansa::server {
+namespace hansa::admin {
 
-inline constexpr std::string_view control_name = "hansa.sock";
+inline constexpr std::string_view socket_name = "hansa.sock";
 
-// Listens in `root`. Everything given outlives it.
+// The listening socket.
 class AdminSocket {
  public:
+  // Listens in the data directory `root`, which the caller must have locked.
   static Result<std::unique_ptr<AdminSocket>> open(const std::string& root);
   ~AdminSocket();
   AdminSocket(const AdminSocket&) = delete;
   AdminSocket& operator=(const AdminSocket&) = delete;
 
   int descriptor() const { return descriptor_; }
-  // One waiting connection; -1: none.
+  // Returns the descriptor of a pending connection, or -1 if there is none.
   int accept() const;
 
  private:
@@ -44,23 +52,25 @@ class AdminSocket {
   const std::string path_;
 };
 
-// What the commands reach; outlives every answer.
+// What the commands operate on. It must outlive all connections.
 struct AdminServices {
   node::Node& node;
   io::Clock& clock;
   Logger& log;
-  // "cluster VERB ARGUMENT"; one line of text comes back.
+  // Handles "cluster VERB ARGUMENT" and returns one line of text.
   std::function<io::Task<Result<std::string>>(std::string verb, std::string argument)> cluster;
 };
 
-// Answers one connection and closes it.
-io::Task<void> serve_control(int connection, AdminServices& services);
+// Handles the request on `connection` and closes it.
+io::Task<void> serve_connection(int connection, AdminServices& services);
 
-// Sends a command to the server of `root` and hands every answered line to `line`. not_found: no server is running.
-Result<void> ask_server(const std::string& root, std::string_view command,
-                        const std::function<void(std::string_view)>& line);
+// Sends `command` to the server that runs on `root` and calls `line` for each response line. Fails with
+// ErrorCode::not_found if no server is running.
+Result<void> send_command(const std::string& root, std::string_view command,
+                          const std::function<void(std::string_view)>& line);
 
-// The same for a command with one answer; invalid: the server refused, and says why.
-Result<std::string> ask_for_answer(const std::string& root, std::string_view command);
+// Like send_command(), but returns the text of the "answer" line. Fails with ErrorCode::invalid and the server's
+// message if the command failed.
+Result<std::string> request_answer(const std::string& root, std::string_view command);
 
-}  // namespace hansa::server
+}  // namespace hansa::admin

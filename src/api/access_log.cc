@@ -19,7 +19,7 @@ std::string cut(const std::string& text, std::size_t limit) {
   return text.size() <= limit ? text : text.substr(0, limit) + "...";
 }
 
-// What the log makes of it at most: JSON within JSON.
+// Returns an upper bound of the size in the log, where the text is JSON-escaped twice.
 std::size_t written_size(std::string_view text) {
   std::size_t size = 0;
   for (const char c : text) {
@@ -33,18 +33,18 @@ std::size_t written_size(std::string_view text) {
 std::string headers_text(const http::Headers& headers) {
   std::map<std::string, std::vector<std::string>> fields;
   std::size_t size = 0;
-  std::size_t left_out = 0;
+  std::size_t omitted = 0;
   for (const auto& [name, value] : headers.fields()) {
     std::string shown_name = cut(name, max_logged_value);
     std::string shown = is_secret(name) ? "******" : cut(value, max_logged_value);
     size += written_size(shown_name) + written_size(shown);
     if (size > max_logged_headers) {
-      ++left_out;
+      ++omitted;
     } else {
       fields[std::move(shown_name)].push_back(std::move(shown));
     }
   }
-  if (left_out > 0) fields["..."].push_back(std::to_string(left_out));
+  if (omitted > 0) fields["..."].push_back(std::to_string(omitted));
   return nlohmann::json(fields).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
@@ -89,7 +89,7 @@ void log_access(Logger& log, const http::Request& request, const http::Response&
   const std::string_view method = http::to_string(request.method);
   const std::uint64_t size = body_size(response.body);
   const std::string headers = headers_text(request.headers);
-  const std::string taken = seconds_text(latency);
+  const std::string latency_text = seconds_text(latency);
   const std::string target = loggable_target(request);
   if (user.empty()) {
     log.info("HTTP API", {{"module", "http"},
@@ -98,7 +98,7 @@ void log_access(Logger& log, const http::Request& request, const http::Response&
                           {"method", method},
                           {"path", target},
                           {"statusCode", response.status},
-                          {"latency", taken},
+                          {"latency", latency_text},
                           {"bodySize", size},
                           {"headers", headers}});
     return;
@@ -110,7 +110,7 @@ void log_access(Logger& log, const http::Request& request, const http::Response&
                         {"method", method},
                         {"path", target},
                         {"statusCode", response.status},
-                        {"latency", taken},
+                        {"latency", latency_text},
                         {"bodySize", size},
                         {"headers", headers}});
 }

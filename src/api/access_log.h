@@ -1,4 +1,4 @@
-// One line per answered request: message "HTTP API", with the fields of zot's access log.
+// The access log and the audit log. Their messages and fields are the same as zot's.
 #pragma once
 
 #include <cstdint>
@@ -10,26 +10,26 @@
 
 namespace hansa::api {
 
-// Clients choose how long these are and what is in them; bytes that are not printable ASCII grow sixfold in the log.
-inline constexpr std::size_t max_logged_value = 256;         // bytes of the name or the value of one field
-inline constexpr std::size_t max_logged_headers = 4 * 1024;  // bytes of all fields, as the log writes them
-inline constexpr std::size_t max_logged_target = 2 * 1024;   // bytes: every valid path is whole, percent-encoded too
+// Limits in bytes on client-controlled text. A byte that is not printable ASCII takes six bytes in the log.
+inline constexpr std::size_t max_logged_value = 256;         // Per header name or value.
+inline constexpr std::size_t max_logged_headers = 4 * 1024;  // For all headers, after escaping.
+inline constexpr std::size_t max_logged_target = 2 * 1024;   // Fits every valid path, even if percent-encoded.
 
-// The bytes that the body will have; 0 where it is not known (a stream without a length).
+// Returns the size of the body in bytes, or 0 for a stream of unknown length.
 std::uint64_t body_size(const http::Body& body);
 
-// Path and query as they may stand in a log: a ticket is worth a password for a while, so its value is masked. What is
-// over max_logged_target is cut.
+// Returns the path and query for logging, truncated to max_logged_target. It masks a ticket, which is a temporary
+// credential.
 std::string loggable_target(const http::Request& request);
 
-// clientIP, method, path (with the query), statusCode, latency (seconds: until the response was ready, "0.001234s"),
-// bodySize, headers (a JSON object; credentials masked, long values cut, fields that are too much counted as "...")
-// and, if there is one, username.
+// Logs one "HTTP API" line with clientIP, method, path, statusCode, latency, bodySize, headers and, if known, username.
+// `latency` is the time until the response was ready. In the headers, credentials are masked, long values are
+// truncated, and the key "..." counts omitted headers.
 void log_access(Logger& log, const http::Request& request, const http::Response& response, const std::string& user,
                 io::Duration latency);
 
-// One line into the audit log if the request changed something: POST, PUT, PATCH or DELETE with 200, 201 or 202. Its
-// path and query are whole: tags may stand at their end.
+// Logs one audit line if the request changed something, that is, if a POST, PUT, PATCH or DELETE returned 200, 201 or
+// 202. The target is not truncated, because its query may end with tags.
 void log_audit(Logger& audit, const http::Request& request, const http::Response& response, const std::string& user);
 
 }  // namespace hansa::api

@@ -13,8 +13,8 @@
 namespace hansa::api {
 namespace {
 
-// For open routes: whatever their handler asks, the answer is no.
-class NoRights final : public auth::AccessPolicy {
+// Denies everything. It is the policy of requests that have not been authenticated.
+class DenyAll final : public auth::AccessPolicy {
  public:
   bool allows(const auth::Identity&, auth::Action, const oci::RepositoryName&) const override { return false; }
   bool is_admin(const auth::Identity&) const override { return false; }
@@ -24,19 +24,19 @@ Result<oci::RepositoryName> repository_of(const std::vector<std::string_view>& s
   std::string name;
   bool first = true;
   for (const auto segment : segments) {
-    // An encoded slash stays inside its segment: it never separates components.
+    // An encoded slash does not separate name components.
     if (segment.find('/') != std::string_view::npos) {
-      return make_error(ErrorCode::invalid, Subject::name, "a repository name has no encoded slashes (%2F)");
+      return make_error(ErrorCode::invalid, Subject::name, "a repository name must not contain encoded slashes (%2F)");
     }
     if (!std::exchange(first, false)) name += '/';
     name += segment;
-    if (name.size() > oci::max_repository_name) break;  // parse() refuses it
+    if (name.size() > oci::max_repository_name) break;  // parse() rejects the name.
   }
   return oci::RepositoryName::parse(name);
 }
 
-// Where tokens are offered, the catalog is a ping too: who asks for it without a password, having one, would not know
-// what is left out.
+// If tokens are offered, /v2/_catalog is challenged like the ping. Otherwise a client that has a password would ask
+// anonymously and get an incomplete list without noticing.
 auth::Credentials credentials_of(const http::Request& request, Need need, bool tokens) {
   auth::Credentials credentials;
   const auto fields = request.headers.all("Authorization");
@@ -50,7 +50,7 @@ auth::Credentials credentials_of(const http::Request& request, Need need, bool t
   return credentials;
 }
 
-// The coarse check, before any body is read; the registry decides exactly.
+// A coarse permission check before the body is read. The registry does the precise check.
 bool permitted(const Call& call, Need need) {
   switch (need) {
     case Need::nothing:
@@ -66,32 +66,32 @@ bool permitted(const Call& call, Need need) {
   return false;
 }
 
-// What is known of a request when it is logged.
-struct Trace {
+// What handling a request has revealed, for logging and error responses.
+struct RequestInfo {
   std::string user;
   std::string repository;
-  bool ticket = false;   // shown instead of credentials
-  bool foreign = false;  // a change that a page of another origin asked for
+  bool ticket = false;        // The request has a ticket instead of credentials.
+  bool cross_origin = false;  // The request is a forbidden cross-origin write.
   bool logged = true;
 };
 
 class Api {
  public:
   Api(Services services, std::vector<Route> routes)
-      : services_(std::move(services)), table_(std::move(routes)), no_rights_(std::make_shared<NoRights>()) {}
+      : services_(std::move(services)), table_(std::move(routes)), deny_all_(std::make_shared<DenyAll>()) {}
 
   io::Task<http::Response> handle(http::Request& request) {
     const io::MonotonicTime start = services_.clock.monotonic();
-    Trace trace;
-    http::Response response = co_await answer(request, trace);
+    RequestInfo info;
+    http::Response response = co_await answer(request, info);
     finish(request, response);
-    const io::Duration taken = services_.clock.monotonic() - start;
-    // Each repository is a label for ever: names that callers make up use up what there is of them.
-    const std::string repository = response.status < 400 ? trace.repository : std::string();
+    const io::Duration latency = services_.clock.monotonic() - start;
+    // Labels are permanent and limited in number, so failed requests must not create labels for made-up names.
+    const std::string repository = response.status < 400 ? info.repository : std::string();
     services_.metrics.request(http::to_string(request.method), response.status,
-                              std::chrono::duration<double>(taken).count(), repository);
-    if (trace.logged) log_access(services_.log, request, response, trace.user, taken);
-    if (services_.audit != nullptr) log_audit(*services_.audit, request, response, trace.user);
+                              std::chrono::duration<double>(latency).count(), repository);
+    if (info.logged) log_access(services_.log, request, response, info.user, latency);
+    if (services_.audit != nullptr) log_audit(*services_.audit, request, response, info.user);
     co_return response;
   }
 
@@ -100,12 +100,12 @@ class Api {
     return {.allow_origin = services_.options.allow_origin, .credentials = services_.authenticator.enabled()};
   }
 
-  io::Task<http::Response> answer(http::Request& request, Trace& trace) {
+  io::Task<http::Response> answer(http::Request& request, RequestInfo& info) {
     const auto match = table_.match(request.method, request.segments);
     if (match.route == nullptr) co_return unmatched(request, match);
-    trace.logged = match.route->logged;
-    auto result = co_await run(request, match, trace);
-    if (!result) co_return failed(request, std::move(result).error(), trace);
+    info.logged = match.route->logged;
+    auto result = co_await run(request, match, info);
+    if (!result) co_return failed(request, std::move(result).error(), info);
     co_return std::move(*result);
   }
 
@@ -114,47 +114,48 @@ class Api {
       return preflight(cors(), match.methods);
     }
     if (match.methods.empty()) {
-      return error_response(make_error(ErrorCode::not_found, Subject::request, "there is nothing at this path"));
+      return error_response(make_error(ErrorCode::not_found, Subject::request, "no such endpoint"));
     }
     const std::string allowed = method_list(match.methods);
     auto response = error_response(
-        make_error(ErrorCode::unsupported, Subject::request, "this path knows only the methods " + allowed));
+        make_error(ErrorCode::unsupported, Subject::request, "this path supports only the methods " + allowed));
     response.headers.add("Allow", allowed);
     return response;
   }
 
-  io::Task<Result<http::Response>> run(http::Request& request, const RouteTable::Match& match, Trace& trace) {
+  io::Task<Result<http::Response>> run(http::Request& request, const RouteTable::Match& match, RequestInfo& info) {
     const Route& route = *match.route;
     Call call{.request = request,
               .services = services_,
-              .access = auth::Access({}, no_rights_),
+              .access = auth::Access({}, deny_all_),
               .repository = {},
               .parameter = std::string(match.parameter),
               .ticket = {}};
     if (route.need == Need::read_or_ticket) call.ticket = request.query.get("ticket").value_or("");
-    trace.ticket = !call.ticket.empty();
-    if (route.need != Need::nothing && !trace.ticket) {
+    info.ticket = !call.ticket.empty();
+    if (route.need != Need::nothing && !info.ticket) {
       auth::Credentials credentials = credentials_of(request, route.need, offers_tokens());
       HANSA_CO_TRY(call.access, co_await services_.authenticator.authenticate(std::move(credentials)));
-      trace.user = call.access.identity().user;
-      if (route.need == Need::push) call.access.came_from(http::client_network(request.connection.client));
+      info.user = call.access.identity().user;
+      if (route.need == Need::push) call.access.set_client(http::client_network(request.connection.client));
     }
-    // Callers without a name too: a browser reaches registries that the page's author cannot.
-    trace.foreign = is_foreign_change(cors(), request, !trace.user.empty());
-    if (trace.foreign) {
+    // This also applies to anonymous requests, because a browser can reach registries that the page's author cannot.
+    info.cross_origin = is_cross_origin_write(cors(), request, !info.user.empty());
+    if (info.cross_origin) {
       co_return make_error(ErrorCode::denied, Subject::request,
-                           "a page of another origin asks for this change; http.allowOrigin can permit it");
+                           "cross-origin write requests are not allowed; set http.allowOrigin to permit them");
     }
     if (!match.name.empty()) {
       HANSA_CO_TRY(call.repository, repository_of(match.name));
-      if (route.says_existing) trace.repository = call.repository.text();
+      if (route.implies_existence) info.repository = call.repository.text();
     }
     if (!permitted(call, route.need)) {
-      co_return make_error(ErrorCode::denied, Subject::repository,
-                           "\"" + trace.user + "\" has no right to do this here; ask who runs this registry");
+      co_return make_error(
+          ErrorCode::denied, Subject::repository,
+          "\"" + info.user + "\" does not have permission for this operation; contact the registry's administrator");
     }
     if (route.body_limit && request.content_length.value_or(0) > *route.body_limit) {
-      co_return make_error(ErrorCode::too_large, route.body_is,
+      co_return make_error(ErrorCode::too_large, route.body_subject,
                            "the body of this request may have at most " + std::to_string(*route.body_limit) +
                                " bytes, not " + std::to_string(*request.content_length));
     }
@@ -163,7 +164,7 @@ class Api {
 
   bool offers_tokens() const { return !services_.options.external_url.empty(); }
 
-  // `refused`: what the request showed is not taken; else it showed nothing, or what it showed does not suffice.
+  // Returns the value of WWW-Authenticate. `refused` means that credentials were rejected, not missing or insufficient.
   std::string challenge(const http::Request& request, bool refused) const {
     const auth::Credentials credentials = credentials_of(request, Need::identity, offers_tokens());
     std::string bearer;
@@ -173,20 +174,20 @@ class Api {
     return bearer.empty() ? services_.authenticator.challenge() : bearer;
   }
 
-  http::Response failed(const http::Request& request, Error error, const Trace& trace) const {
+  http::Response failed(const http::Request& request, Error error, const RequestInfo& info) const {
     const bool refused = error.code == ErrorCode::unauthenticated;
-    // A login would help neither a bad ticket nor a page of elsewhere.
-    const bool known = !trace.user.empty() || trace.ticket || trace.foreign;
+    // Logging in would not help with an invalid ticket or a cross-origin write.
+    const bool known = !info.user.empty() || info.ticket || info.cross_origin;
     if (error.code == ErrorCode::denied && !known && services_.authenticator.enabled()) {
-      error.code = ErrorCode::unauthenticated;  // whoever logs in may have the right
-      error.message = "this needs a login";
+      error.code = ErrorCode::unauthenticated;  // An authenticated user may have the permission.
+      error.message = "this operation requires a login";
     }
     if (error.code == ErrorCode::unauthenticated && !services_.authenticator.enabled()) {
-      error.code = ErrorCode::denied;  // nobody can log in here
-      error.message = "nobody may do this here; ask who runs this registry";
+      error.code = ErrorCode::denied;  // No authentication method is configured.
+      error.message = "this operation is not permitted; contact the registry's administrator";
     }
     http::Response response = error_response(error);
-    // A browser would ask for a password by itself; the web interface does that better.
+    // The header would open the browser's password dialog, but the web interface handles login itself.
     const bool from_ui = request.headers.get("X-ZOT-API-CLIENT") == "zot-ui";
     if (response.status == 401 && services_.authenticator.enabled() && !from_ui) {
       response.headers.add("WWW-Authenticate", challenge(request, refused));
@@ -213,7 +214,7 @@ class Api {
 
   const Services services_;
   const RouteTable table_;
-  const std::shared_ptr<const auth::AccessPolicy> no_rights_;
+  const std::shared_ptr<const auth::AccessPolicy> deny_all_;
 };
 
 }  // namespace
@@ -222,7 +223,7 @@ http::Handler make_handler(Services services, std::vector<Route> routes) {
   auto all = operation_routes(services.options.metrics_path);
   std::ranges::move(routes, std::back_inserter(all));
   auto api = std::make_shared<Api>(std::move(services), std::move(all));
-  // The server keeps the handler, and with it `api`, longer than any request.
+  // The server keeps the handler, and therefore `api`, alive until all requests have ended.
   return [api](http::Request& request) { return api->handle(request); };
 }
 

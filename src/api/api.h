@@ -1,7 +1,9 @@
-// The HTTP face of a node: routes, authentication, authorization, errors, access log. One Handler for http::listen().
+// The HTTP API of a node: routing, authentication, authorization, error responses and the access log, combined into one
+// Handler for http::listen().
 //
-// Order for each request: route, (OPTIONS: answer at once), authentication, coarse authorization by the route's need,
-// handler. The registry checks rights once more, exactly, against the revision that it reads or commits.
+// Each request is routed, authenticated, checked against the permission that its route requires, and passed to the
+// route's handler. OPTIONS requests are answered right after routing. The registry then checks permissions precisely,
+// against the revision that it reads or commits.
 #pragma once
 
 #include <functional>
@@ -21,35 +23,35 @@
 namespace hansa::api {
 
 struct Options {
-  // Access-Control-Allow-Origin (http.allowOrigin); empty: "*" for reading, and no page of another origin may change
-  // anything.
+  // Value of Access-Control-Allow-Origin (http.allowOrigin). If empty, any origin may read and none may write.
   std::string allow_origin;
-  // Where the metrics are served: begins with '/', not "/" and not below "/v2". Empty: nowhere.
+  // Starts with '/', and is neither "/" nor below "/v2". Empty disables the metrics endpoint.
   std::string metrics_path = "/metrics";
-  // http(s)://host[:port], without a path: where clients reach this server (http.externalUrl). Empty: as they say.
+  // This server's http(s)://host[:port] for clients (http.externalUrl). If empty, it is taken from the request.
   std::string external_url = {};
 };
 
-// All that is named outlives the handler and every request; callbacks may be called on any executor's thread.
+// The referenced objects must outlive the handler and all requests. Callbacks may run on any executor's thread.
 struct Services {
   registry::Registry& registry;
   auth::Authenticator& authenticator;
   metrics::ServerMetrics& metrics;
   Logger& log;
   io::Clock& clock;
-  // For /livez, /readyz and /startupz; empty: always true.
+  // Checks for /livez, /readyz and /startupz. An empty function counts as true.
   std::function<bool()> live;
   std::function<bool()> ready;
   std::function<bool()> started;
   Options options;
-  // GET /v2/_hansa/cluster: the members as JSON (cluster/status/status.h).
+  // Returns the JSON for GET /v2/_hansa/cluster (see cluster/status/status.h).
   std::function<io::Task<Result<std::string>>()> cluster;
-  Logger* audit = nullptr;  // a line per successful change (log.audit); null: none is kept
-  std::shared_ptr<BodyMemory> bodies = std::make_shared<BodyMemory>();   // of requests
-  std::shared_ptr<BodyMemory> answers = std::make_shared<BodyMemory>();  // so that who reads keeps nobody from pushing
+  Logger* audit = nullptr;                                              // The audit log (log.audit), or null.
+  std::shared_ptr<BodyMemory> bodies = std::make_shared<BodyMemory>();  // Budget for request bodies.
+  // Budget for response bodies. It is separate so that slow readers cannot block pushes.
+  std::shared_ptr<BodyMemory> responses = std::make_shared<BodyMemory>();
 };
 
-// The handler for these routes and those of every server: /livez, /readyz, /startupz and the metrics.
+// Returns a handler that serves `routes` as well as /livez, /readyz, /startupz and the metrics. Example:
 //   http::listen(loops, options, api::make_handler(services, api::distribution::routes()), log)
 http::Handler make_handler(Services services, std::vector<Route> routes);
 

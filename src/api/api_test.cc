@@ -14,18 +14,18 @@ using testing::expect_error;
 using testing::header;
 using testing::text_of;
 
-// Answers with what the route table understood.
+// Responds with what the route table extracted from the request.
 io::Task<Result<http::Response>> echo(Call& call) {
   http::Response response;
   response.body = call.repository.text() + "|" + call.parameter + "|" + call.access.identity().user;
   co_return response;
 }
 
-io::Task<Result<http::Response>> break_down(Call&) {
+io::Task<Result<http::Response>> fail_with_io_error(Call&) {
   co_return make_error(ErrorCode::io, Subject::file, "/secret/path: I/O error");
 }
 
-io::Task<Result<http::Response>> fill_up(Call&) {
+io::Task<Result<http::Response>> fail_with_full_disk(Call&) {
   co_return make_error(ErrorCode::out_of_space, Subject::file, "/secret/path: No space left on device");
 }
 
@@ -45,9 +45,9 @@ std::vector<Route> routes() {
       {get, "/v2/{name}/blobs/{digest}", Need::read, echo},
       {post, "/v2/{name}/blobs/uploads/", Need::push, echo, std::nullopt},
       {get, "/v2/{name}/blobs/uploads/{session}", Need::push, echo},
-      {get, "/broken", Need::identity, break_down},
+      {get, "/broken", Need::identity, fail_with_io_error},
       {get, "/busy", Need::identity, too_busy},
-      {get, "/full", Need::identity, fill_up},
+      {get, "/full", Need::identity, fail_with_full_disk},
   };
 }
 
@@ -75,7 +75,7 @@ TEST_F(ApiTest, RepositoriesMayHaveComponentsNamedLikeTheApi) {
   expect_echo("/v2/_catalog", "", "");
 }
 
-TEST_F(ApiTest, EncodedCharactersAreDecodedButNeverSeparate) {
+TEST_F(ApiTest, EncodedCharactersAreDecodedButDoNotSplitSegments) {
   expect_echo("/v2/a/manifests/sha256%3Aabc", "a", "sha256:abc");
   expect_error(fixture.get("/v2/a%2Fb/manifests/v1"), 400, "NAME_INVALID");
   expect_echo("/v2/a/manifests/a%2Fb", "a", "a/b");
@@ -83,7 +83,7 @@ TEST_F(ApiTest, EncodedCharactersAreDecodedButNeverSeparate) {
 
 TEST_F(ApiTest, NamesOutsideTheGrammarAreNameInvalid) {
   expect_error(fixture.get("/v2/A/manifests/v1"), 400, "NAME_INVALID");
-  // No component vanishes, at the beginning either: what others read as one name is not another here.
+  // Empty components are not dropped, so that a proxy and this server cannot disagree about the name.
   for (const auto* path :
        {"/v2//a/manifests/v1", "/v2/a//b/manifests/v1", "/v2/a//manifests/v1", "/v2///manifests/v1"}) {
     expect_error(fixture.get(path), 400, "NAME_INVALID");
@@ -110,7 +110,7 @@ TEST_F(ApiTest, HeadIsAnsweredByGetWithoutItsBody) {
   EXPECT_TRUE(std::holds_alternative<std::monostate>(response.body));
 }
 
-TEST_F(ApiTest, EveryV2AnswerNamesTheApiVersion) {
+TEST_F(ApiTest, EveryV2ResponseHasApiVersionHeader) {
   fixture.users.on = true;
   fixture.users.rights->anonymous_all = false;
   for (const std::string target : {"/v2/", "/v2/a/tags/list", "/v2/x"}) {
@@ -131,7 +131,7 @@ TEST_F(ApiTest, WithoutCredentialsA401CarriesTheChallenge) {
   EXPECT_EQ(text_of(fixture.get("/v2/a/tags/list", {{"Authorization", "alice"}})), "a||alice");
 }
 
-TEST_F(ApiTest, MissingRightsAre403ForTheKnownAnd401ForTheAnonymous) {
+TEST_F(ApiTest, MissingPermissionIs403ForUsersAnd401ForAnonymous) {
   fixture.users.on = true;
   fixture.users.rights->anonymous_all = false;
   fixture.users.rights->anonymous_reads = true;
@@ -146,7 +146,7 @@ TEST_F(ApiTest, MissingRightsAre403ForTheKnownAnd401ForTheAnonymous) {
   EXPECT_EQ(fixture.send(Method::put, "/v2/a/manifests/v1", {{"Authorization", "alice"}}).status, 200);
 }
 
-TEST_F(ApiTest, TheAuthenticatorSeesAllThatTellsWhoAsks) {
+TEST_F(ApiTest, AuthenticatorReceivesAllCredentials) {
   fixture.get("/v2/", {{"Authorization", "alice"}, {"User-Agent", "docker/1"}});
   EXPECT_EQ(fixture.users.last.authorization, "alice");
   EXPECT_EQ(fixture.users.last.user_agent, "docker/1");
@@ -195,7 +195,7 @@ TEST_F(ApiTest, AConfiguredOriginMayUseCredentials) {
   EXPECT_EQ(header(response, "Access-Control-Allow-Credentials"), "true");
 }
 
-TEST_F(ApiTest, APageOfAnotherOriginChangesNothingInAUsersName) {
+TEST_F(ApiTest, CrossOriginWritesByUsersAreDenied) {
   const std::string path = "/v2/a/manifests/v1";
   const auto status = [&](const testing::Fields& fields, Method method = Method::put) {
     testing::Fields all = fields;
@@ -204,7 +204,7 @@ TEST_F(ApiTest, APageOfAnotherOriginChangesNothingInAUsersName) {
     return fixture.send(method, path, all).status;
   };
   fixture.users.on = true;
-  EXPECT_EQ(status({}), 200);  // no browser
+  EXPECT_EQ(status({}), 200);  // Not a browser.
   EXPECT_EQ(status({{"Origin", "https://HUB.example:5000"}}), 200);
   EXPECT_EQ(status({{"Sec-Fetch-Site", "same-origin"}, {"Origin", "https://proxy.example"}}), 200);
   EXPECT_EQ(status({{"Sec-Fetch-Site", "none"}}), 200);
@@ -219,21 +219,20 @@ TEST_F(ApiTest, APageOfAnotherOriginChangesNothingInAUsersName) {
   fixture.set_routes(routes());
   EXPECT_EQ(status({{"Sec-Fetch-Site", "cross-site"}, {"Origin", "https://ui.example"}}), 200);
   EXPECT_EQ(status({{"Sec-Fetch-Site", "cross-site"}, {"Origin", "https://evil.example"}}), 403);
-  fixture.options.allow_origin = "*";  // with which browsers send no passwords either
+  fixture.options.allow_origin = "*";  // Browsers send no credentials under "*".
   fixture.set_routes(routes());
   EXPECT_EQ(status({{"Origin", "https://evil.example"}}), 403);
 }
 
-// A browser adds its place in the network: it reaches an open registry of a loopback or an intranet, the page's author
-// does not.
-TEST_F(ApiTest, APageOfAnotherOriginChangesNothingWhereNobodyLogsIn) {
+// A browser can reach an open registry on loopback or in an intranet, which the page's author cannot.
+TEST_F(ApiTest, AnonymousCrossOriginWritesAreDenied) {
   const testing::Fields evil = {{"Origin", "https://evil.example"}, {"Host", "hub.example"}};
   const auto status = [&](Method method) { return fixture.send(method, "/v2/a/manifests/v1", evil).status; };
   EXPECT_EQ(status(Method::put), 403);
   EXPECT_EQ(status(Method::del), 403);
   EXPECT_EQ(status(Method::get), 200);
   EXPECT_EQ(fixture.send(Method::put, "/v2/a/manifests/v1").status, 200);
-  // Beside users the anonymous caller is refused in the same way: a login would not help.
+  // With authentication enabled the response is still 403, because a login would not help.
   fixture.users.on = true;
   fixture.users.rights->anonymous_reads = true;
   const auto refused = fixture.send(Method::put, "/v2/a/manifests/v1", evil);
@@ -251,7 +250,7 @@ TEST_F(ApiTest, ABodyOverTheRoutesLimitIsRefusedUnread) {
   EXPECT_EQ(fixture.send(Method::put, "/v2/a/manifests/v1", {}, std::string(10, 'x')).status, 200);
 }
 
-TEST_F(ApiTest, WhatA500SaysAboutOurInsideStaysInTheLog) {
+TEST_F(ApiTest, InternalErrorDetailsAreOnlyLogged) {
   const auto response = fixture.get("/broken");
   expect_error(response, 500, "UNKNOWN");
   EXPECT_EQ(text_of(response).find("secret"), std::string::npos);
@@ -260,7 +259,7 @@ TEST_F(ApiTest, WhatA500SaysAboutOurInsideStaysInTheLog) {
   EXPECT_NE(fixture.log.lines[0].fields["error"].find("/secret/path"), std::string::npos);
 }
 
-TEST_F(ApiTest, ABusyServerSaysWhenToComeBack) {
+TEST_F(ApiTest, TooManyRequestsHasRetryAfter) {
   const auto response = fixture.get("/busy");
   expect_error(response, 429, "TOOMANYREQUESTS");
   EXPECT_EQ(header(response, "Retry-After"), "1");
@@ -282,7 +281,7 @@ TEST_F(ApiTest, TheAccessLogMasksCredentials) {
   EXPECT_EQ(line.fields["headers"], R"({"Accept":["x","y"],"Authorization":["******"]})");
 }
 
-TEST_F(ApiTest, WhatAClientSendsDoesNotSwellTheAccessLog) {
+TEST_F(ApiTest, AccessLogTruncatesLongClientInput) {
   const std::string long_value(3000, '\xff');
   testing::Fields fields = {{"Accept", "x"}, {"User-Agent", std::string(300, 'u')}};
   for (int i = 0; i < 20; ++i) fields.emplace_back("X-" + std::to_string(i), long_value);
@@ -296,17 +295,18 @@ TEST_F(ApiTest, WhatAClientSendsDoesNotSwellTheAccessLog) {
   EXPECT_EQ(line.fields["path"].size(), max_logged_target + 3);
 }
 
-TEST_F(ApiTest, NoLogHasATicket) {
+TEST_F(ApiTest, LogsMaskTickets) {
   for (const char* target : {"/v2/a/tags/list?n=3&ticket=5f.secret", "/broken?ticket=5f.secret"}) {
     fixture.log.lines.clear();
     fixture.get(target);
     EXPECT_FALSE(fixture.log.lines.empty());
-    for (auto& line : fixture.log.lines) EXPECT_EQ(line.fields["path"].find("secret"), std::string::npos) << line.message;
+    for (auto& line : fixture.log.lines)
+      EXPECT_EQ(line.fields["path"].find("secret"), std::string::npos) << line.message;
   }
 }
 
-// Whoever pushes is not told where our files are, but what is the matter and who can help.
-TEST_F(ApiTest, AFullDiskIsSaidInWordsThatHelp) {
+// The response explains the problem without revealing file paths.
+TEST_F(ApiTest, FullDiskErrorOmitsPaths) {
   const auto response = fixture.get("/full");
   expect_error(response, 507, "UNAVAILABLE");
   EXPECT_EQ(text_of(response).find("/secret/path"), std::string::npos);
@@ -331,7 +331,7 @@ TEST_F(ApiTest, HealthIsOpenToAllAndNotLogged) {
   EXPECT_TRUE(fixture.log.lines.empty());
 }
 
-TEST_F(ApiTest, MetricsAreForThoseWhoMayReadThem) {
+TEST_F(ApiTest, MetricsRequirePermission) {
   fixture.get("/v2/");
   const auto open = fixture.get("/metrics");
   EXPECT_EQ(open.status, 200);
@@ -348,7 +348,7 @@ TEST_F(ApiTest, MetricsAreForThoseWhoMayReadThem) {
   EXPECT_EQ(fixture.get("/observe/me", {{"Authorization", "alice"}}).status, 200);
 }
 
-TEST_F(ApiTest, NamesOfRepositoriesThatCallersMakeUpAreNotInTheMetrics) {
+TEST_F(ApiTest, FailedRequestsCreateNoRepositoryLabels) {
   fixture.users.on = true;
   EXPECT_EQ(fixture.get("/v2/known/tags/list", {{"Authorization", "bob"}}).status, 200);
   EXPECT_EQ(fixture.send(Method::put, "/v2/made-up/manifests/v1", {{"Authorization", "bob"}}).status, 403);

@@ -2,32 +2,33 @@
 
 namespace hansa::api {
 
-BodyMemory::Part::~Part() {
+BodyMemory::Reservation::~Reservation() {
   if (bytes_ == 0) return;
   const MutexLock guard(memory_.mutex_);
-  memory_.taken_ -= bytes_;
-  memory_.of_one_.give_back(client_, bytes_);
+  memory_.used_ -= bytes_;
+  memory_.per_client_.release(client_, bytes_);
 }
 
-Result<void> BodyMemory::Part::grow_to(std::size_t bytes) {
+Result<void> BodyMemory::Reservation::grow_to(std::size_t bytes) {
   if (bytes <= bytes_) return {};
   const std::size_t more = bytes - bytes_;
   const MutexLock guard(memory_.mutex_);
-  if (memory_.taken_ + more > memory_.most_ || !memory_.of_one_.take(client_, more)) {
+  if (memory_.used_ + more > memory_.limit_ || !memory_.per_client_.take(client_, more)) {
     return make_error(ErrorCode::too_many, Subject::request,
-                      "the requests under way hold as much in memory as they may; try again in a moment");
+                      "the memory limit for concurrent requests is reached; try again shortly");
   }
-  memory_.taken_ += more;
+  memory_.used_ += more;
   bytes_ = bytes;
   return {};
 }
 
-std::shared_ptr<const std::string> counted_text(std::unique_ptr<BodyMemory::Part> part, std::string text) {
+std::shared_ptr<const std::string> counted_text(std::unique_ptr<BodyMemory::Reservation> reservation,
+                                                std::string text) {
   struct Counted {
-    std::unique_ptr<BodyMemory::Part> part;
+    std::unique_ptr<BodyMemory::Reservation> reservation;
     std::string text;
   };
-  auto both = std::make_shared<Counted>(std::move(part), std::move(text));
+  auto both = std::make_shared<Counted>(std::move(reservation), std::move(text));
   return {both, &both->text};
 }
 

@@ -1,8 +1,10 @@
-// BodyMemory: what bodies that are held whole (pushed manifests, long lists) take of memory, of all requests together
-// and of those of one client, so that many that stand still cannot take all of it. Thread-safe.
+// BodyMemory limits the memory of bodies that are buffered completely (pushed manifests and long lists), in total and
+// per client, so that many stalled requests cannot exhaust it.
 //
-//   BodyMemory::Part part(memory, client);
-//   HANSA_TRY(part.grow_to(body.size()));   // before the buffer grows
+//   BodyMemory::Reservation reservation(memory, client);
+//   HANSA_CHECK(reservation.grow_to(size));  // Before the buffer grows.
+//
+// Thread safety: BodyMemory is thread-safe. Each Reservation belongs to one request.
 #pragma once
 
 #include <cstddef>
@@ -10,9 +12,9 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "base/result.h"
-#include "base/per_client_quota.h"
 #include "base/mutex.h"
+#include "base/per_client_quota.h"
+#include "base/result.h"
 
 namespace hansa::api {
 
@@ -20,16 +22,18 @@ inline constexpr std::size_t default_body_memory = 128 * MiB;
 
 class BodyMemory {
  public:
-  explicit BodyMemory(std::size_t most = default_body_memory) : most_(most), of_one_(share_of_one(most), most) {}
+  explicit BodyMemory(std::size_t limit = default_body_memory)
+      : limit_(limit), per_client_(default_client_quota(limit), limit) {}
 
-  // What one request has. It is given back at its end, which comes before the end of the memory.
-  class Part {
+  // The memory of one request, released on destruction. It must not outlive the BodyMemory.
+  class Reservation {
    public:
-    Part(BodyMemory& memory, std::string client) : memory_(memory), client_(std::move(client)) {}
-    ~Part();
-    Part(const Part&) = delete;
-    Part& operator=(const Part&) = delete;
-    // too_many: others have it, or this client has as much as one may; nothing changed.
+    Reservation(BodyMemory& memory, std::string client) : memory_(memory), client_(std::move(client)) {}
+    ~Reservation();
+    Reservation(const Reservation&) = delete;
+    Reservation& operator=(const Reservation&) = delete;
+    // Raises the reservation to `bytes`. Fails with ErrorCode::too_many, and changes nothing, if that would exceed the
+    // total or the per-client limit.
     Result<void> grow_to(std::size_t bytes);
 
    private:
@@ -39,13 +43,13 @@ class BodyMemory {
   };
 
  private:
-  std::size_t most_;
-  Mutex mutex_;  // guards what follows
-  std::size_t taken_ = 0;
-  PerClientQuota of_one_;
+  const std::size_t limit_;
+  Mutex mutex_;
+  std::size_t used_ HANSA_GUARDED_BY(mutex_) = 0;
+  PerClientQuota per_client_ HANSA_GUARDED_BY(mutex_);
 };
 
-// The body of an answer, which counts as `part` says until it was sent.
-std::shared_ptr<const std::string> counted_text(std::unique_ptr<BodyMemory::Part> part, std::string text);
+// Returns `text` as a response body that keeps `reservation` until the body is destroyed.
+std::shared_ptr<const std::string> counted_text(std::unique_ptr<BodyMemory::Reservation> reservation, std::string text);
 
 }  // namespace hansa::api

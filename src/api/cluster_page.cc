@@ -9,16 +9,16 @@
 namespace hansa::api {
 namespace {
 
-constexpr std::string_view policy =
+constexpr std::string_view content_security_policy =
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
     "form-action 'none'; frame-ancestors 'none'";
 
-struct Served {
+struct PageFile {
   std::string_view path;
   std::string_view file;
   std::string_view type;
 };
-constexpr std::array<Served, 8> served = {{
+constexpr std::array<PageFile, 8> page_files = {{
     {"/cluster", "cluster.html", "text/html; charset=utf-8"},
     {"/cluster/", "cluster.html", "text/html; charset=utf-8"},
     {"/cluster/page.css", "page.css", "text/css; charset=utf-8"},
@@ -29,27 +29,27 @@ constexpr std::array<Served, 8> served = {{
     {"/cluster/icon.svg", "icon.svg", "image/svg+xml"},
 }};
 
-// The path as the route table compared it: decoded.
+// Returns the decoded path, which is what the route table matched.
 std::string path_of(const http::Request& request) {
   std::string path;
   for (const auto& segment : request.segments) path += "/" + segment;
   return path;
 }
 
-io::Task<Result<http::Response>> show(Call& call) {
-  const auto page = std::ranges::find(served, path_of(call.request), &Served::path);
-  HANSA_ASSERT(page != served.end(), "the routes are those of the files");
+io::Task<Result<http::Response>> serve_page_file(Call& call) {
+  const auto page = std::ranges::find(page_files, path_of(call.request), &PageFile::path);
+  HANSA_ASSERT(page != page_files.end(), "the route has no page file");
   const auto files = ui_files();
   const auto file = std::ranges::find(files, page->file, &UiFile::name);
-  HANSA_ASSERT(file != files.end(), "every file of the page was embedded");
+  HANSA_ASSERT(file != files.end(), "the page file is not embedded");
   http::Response response;
   response.headers.add("Content-Type", std::string(page->type));
-  response.headers.add("Content-Security-Policy", std::string(policy));
+  response.headers.add("Content-Security-Policy", std::string(content_security_policy));
   response.headers.add("X-Content-Type-Options", "nosniff");
   response.headers.add("Referrer-Policy", "no-referrer");
   response.headers.add("Cross-Origin-Opener-Policy", "same-origin");
   response.headers.add("Cross-Origin-Resource-Policy", "same-origin");
-  response.headers.add("Cache-Control", "no-store");  // another version's script would not fit the page
+  response.headers.add("Cache-Control", "no-store");  // A cached script of another version might not match the page.
   response.body = std::string(file->text);
   co_return response;
 }
@@ -58,8 +58,9 @@ io::Task<Result<http::Response>> show(Call& call) {
 
 std::vector<Route> cluster_page_routes() {
   std::vector<Route> routes;
-  for (const auto& one : served) {
-    routes.push_back({.pattern = std::string(one.path), .need = Need::identity, .handler = show, .logged = false});
+  for (const auto& file : page_files) {
+    routes.push_back(
+        {.pattern = std::string(file.path), .need = Need::identity, .handler = serve_page_file, .logged = false});
   }
   return routes;
 }

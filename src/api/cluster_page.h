@@ -1,7 +1,8 @@
-// The cluster page: GET /cluster and its files below it (src/api/ui). Static; its script asks GET /v2/_hansa/cluster
-// every two seconds and shows what that says. Needs an identity like the data, so that a browser asks for the password
-// when it opens the page. The headers allow the page its own files and nothing else: no inline script, no frame, no
-// other origin.
+// Serves the cluster status page at GET /cluster, from the files in ui/cluster. The page is static, and its script
+// polls GET /v2/_hansa/cluster every two seconds.
+//
+// The page requires the same authentication as its data, so that the browser asks for the password when it opens. Its
+// Content-Security-Policy forbids inline scripts, frames and other origins.
 #pragma once
 
 #include <vector>

@@ -44,7 +44,7 @@ TEST_F(ClusterPage, EveryFileIsServedWithItsTypeAndStrictHeaders) {
   EXPECT_EQ(fixture.send(http::Method::post, "/cluster").status, 405);
 }
 
-TEST_F(ClusterPage, NamesOnlyItsOwnFilesAndHoldsNoInlineScriptOrStyle) {
+TEST_F(ClusterPage, ReferencesOnlyOwnFilesAndHasNoInlineCode) {
   const std::string page = text_of(fixture.get("/cluster"));
   for (const std::string_view attribute : {" src=\"", " href=\""}) {
     for (auto place = page.find(attribute); place != std::string::npos; place = page.find(attribute, place + 1)) {
@@ -61,7 +61,7 @@ TEST_F(ClusterPage, NamesOnlyItsOwnFilesAndHoldsNoInlineScriptOrStyle) {
   EXPECT_EQ(page.find("https://"), std::string::npos);
 }
 
-TEST_F(ClusterPage, NeedsALoginWhereTheRegistryDoes) {
+TEST_F(ClusterPage, RequiresLoginIfRegistryDoes) {
   fixture.users.on = true;
   fixture.users.rights->anonymous_all = false;
   for (const char* path : {"/cluster", "/cluster/page.js"}) {

@@ -26,24 +26,24 @@ std::string method_list(const std::vector<http::Method>& methods) {
   return list;
 }
 
-bool is_foreign_change(const Cors& cors, const http::Request& request, bool named) {
+bool is_cross_origin_write(const Cors& cors, const http::Request& request, bool authenticated) {
   if (only_reads(request.method)) return false;
-  if (cors.allow_origin == "*" && !named) return false;
+  if (cors.allow_origin == "*" && !authenticated) return false;
   const auto origin = request.headers.get("Origin");
   if (origin && *origin == cors.allow_origin) return false;
   if (const auto site = request.headers.get("Sec-Fetch-Site")) return *site != "same-origin" && *site != "none";
   if (!origin) return false;
   const std::size_t scheme = origin->find("://");
-  if (scheme == std::string_view::npos) return true;  // "null": a page that hides where it is from
+  if (scheme == std::string_view::npos) return true;  // The origin "null" is opaque.
   return !http::same_name(origin->substr(scheme + 3), request.headers.get("Host").value_or(""));
 }
 
 void add_cors(const Cors& cors, http::Response& response) {
   const bool any = cors.allow_origin.empty() || cors.allow_origin == "*";
   response.headers.set("Access-Control-Allow-Origin", any ? "*" : cors.allow_origin);
-  // What a page needs to delete an image, and to turn a list's page.
+  // A web page needs these headers to delete images and to page through lists.
   response.headers.set("Access-Control-Expose-Headers", "Docker-Content-Digest,Link,ETag");
-  // A browser refuses credentials together with "*".
+  // Browsers reject credentials together with "*".
   if (cors.credentials && !any) response.headers.set("Access-Control-Allow-Credentials", "true");
 }
 

@@ -1,4 +1,4 @@
-// Cross-origin rules (the Fetch standard's CORS protocol), for web interfaces that are served from another origin.
+// Cross-origin resource sharing (the CORS protocol of the Fetch standard), for web interfaces on another origin.
 #pragma once
 
 #include <string>
@@ -9,24 +9,24 @@
 namespace hansa::api {
 
 struct Cors {
-  std::string allow_origin;  // as configured; empty: "*" for reading, and nobody for changes
-  bool credentials = false;  // some method of authentication is configured
+  std::string allow_origin;  // http.allowOrigin. If empty, any origin may read and none may write.
+  bool credentials = false;  // Whether authentication is configured.
 };
 
-// "GET, HEAD, OPTIONS": the value of Allow.
+// Returns a value for the Allow header, such as "GET, HEAD, OPTIONS".
 std::string method_list(const std::vector<http::Method>& methods);
 
-// A change that a page of another origin asks for, as far as the browser tells (Sec-Fetch-Site, else Origin against
-// Host), and that `cors` does not permit. To such a request browsers add a user's password or certificate by themselves
-// and, where nobody logs in, their place in the network. False for reading and for clients that are no browsers.
-// `named`: the caller is a known user, for whom a configured "*" does not speak.
-bool is_foreign_change(const Cors& cors, const http::Request& request, bool named);
+// Returns whether `request` is a write from a web page of another origin that `cors` does not permit. The origin is
+// judged by Sec-Fetch-Site, or else by comparing Origin with Host. Such requests are dangerous because the browser adds
+// the user's credentials and can reach private networks. Returns false for reads and for clients that are not browsers.
+// A configured "*" does not cover `authenticated` requests.
+bool is_cross_origin_write(const Cors& cors, const http::Request& request, bool authenticated);
 
-// On every answer below /v2/.
+// Adds the CORS headers that every response below /v2/ has.
 void add_cors(const Cors& cors, http::Response& response);
 
-// The answer to OPTIONS for a path with these methods: 204, without authentication. Other origins are offered changes
-// only where some origin is configured.
+// Returns the 204 response to OPTIONS for a path that supports `methods`. Write methods are offered to other origins
+// only if an origin is configured.
 http::Response preflight(const Cors& cors, const std::vector<http::Method>& methods);
 
 }  // namespace hansa::api

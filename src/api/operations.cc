@@ -43,7 +43,7 @@ io::Task<Result<http::Response>> scrape(Call& call) {
 
 io::Task<Result<http::Response>> members(Call& call) {
   if (!call.services.cluster) {
-    co_return make_error(ErrorCode::not_found, Subject::request, "this server tells nothing of a cluster");
+    co_return make_error(ErrorCode::not_found, Subject::request, "this server does not provide a cluster status");
   }
   http::Response response;
   response.headers.add("Content-Type", "application/json");

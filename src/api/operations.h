@@ -1,5 +1,5 @@
-// The routes that every server has: /livez, /readyz, /startupz (open to all), the members of the cluster
-// as JSON and as a page, docker's tokens, the metrics.
+// The routes outside the distribution API: the unauthenticated health checks /livez, /readyz and /startupz, the cluster
+// status as JSON and as a page, the token endpoint, and the metrics.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace hansa::api {
 
-// `metrics_path` empty: no metrics.
+// Returns these routes. An empty `metrics_path` omits the metrics.
 std::vector<Route> operation_routes(const std::string& metrics_path);
 
 }  // namespace hansa::api

@@ -7,11 +7,11 @@
 namespace hansa::api {
 namespace {
 
-constexpr std::string_view parameter_mark = "{";  // no literal segment of ours begins with a brace
+constexpr std::string_view parameter_placeholder = "{";  // No literal segment starts with a brace.
 
 std::vector<std::string> split(std::string_view path) {
   std::vector<std::string> segments;
-  path.remove_prefix(1);  // every pattern begins with '/'
+  path.remove_prefix(1);  // Every pattern starts with '/'.
   while (true) {
     const std::size_t slash = path.find('/');
     segments.emplace_back(path.substr(0, slash));
@@ -20,9 +20,9 @@ std::vector<std::string> split(std::string_view path) {
   }
 }
 
-// Does one segment fit one of a pattern? A parameter is noted.
+// Returns whether `segment` matches `expected`, and stores it in `parameter` if `expected` is a parameter.
 bool fits_segment(const std::string& expected, const std::string& segment, std::string_view& parameter) {
-  if (expected != parameter_mark) return expected == segment;
+  if (expected != parameter_placeholder) return expected == segment;
   if (segment.empty()) return false;
   parameter = segment;
   return true;
@@ -33,7 +33,7 @@ bool fits_segment(const std::string& expected, const std::string& segment, std::
 RouteTable::RouteTable(std::vector<Route> routes) : routes_(std::move(routes)) {
   patterns_.reserve(routes_.size());
   for (const auto& route : routes_) {
-    HANSA_ASSERT(route.pattern.starts_with('/') && route.handler != nullptr, "a route has a path and a handler");
+    HANSA_ASSERT(route.pattern.starts_with('/') && route.handler != nullptr, "a route needs a path and a handler");
     patterns_.push_back(compile(route.pattern));
   }
 }
@@ -45,7 +45,7 @@ RouteTable::Pattern RouteTable::compile(std::string_view text) {
       pattern.has_name = true;
       continue;
     }
-    if (segment.starts_with('{')) segment = parameter_mark;
+    if (segment.starts_with('{')) segment = parameter_placeholder;
     (pattern.has_name ? pattern.tail : pattern.head).push_back(std::move(segment));
   }
   return pattern;

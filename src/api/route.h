@@ -1,8 +1,8 @@
-// Route: one line of the route table: what a method and a path need, and who answers.
+// The route table maps a method and a path to the required permission and a handler.
 //
-// A pattern is a path of literal segments and parameters in braces: "/v2/{name}/manifests/{reference}". {name} takes
-// one or more segments, and the segments after it are matched from the end of the path, so that repositories may have
-// components called blobs, manifests or tags. Every other parameter takes exactly one segment, which is not empty.
+// A pattern consists of literal segments and parameters in braces, such as "/v2/{name}/manifests/{reference}". {name}
+// matches one or more segments. The segments after it are matched from the end of the path, so a repository name may
+// contain "blobs", "manifests" or "tags". Any other parameter matches exactly one non-empty segment.
 #pragma once
 
 #include <cstdint>
@@ -22,32 +22,32 @@ namespace hansa::api {
 
 struct Services;
 
-inline constexpr std::uint64_t small_body = 64 * 1024;  // bytes; for requests whose body has no meaning
+inline constexpr std::uint64_t small_body = 64 * 1024;  // Size limit in bytes for requests whose body is ignored.
 
-// What a caller needs before the handler runs.
+// The permission that a client needs before the handler runs.
 enum class Need : std::uint8_t {
-  nothing,   // open to all, credentials are not even looked at
-  identity,  // authenticated, or anonymous where that is allowed
-  read,      // the same, and the right on {name}
-  // As read; but a request with the parameter "ticket" comes from a redirect of another member: credentials are not
-  // looked at, clients drop them on the way, and the handler checks the ticket instead.
+  nothing,   // None. Credentials are ignored.
+  identity,  // Authenticated, or anonymous if that is allowed.
+  read,      // Read permission on {name}.
+  // Like `read`, unless the request has a "ticket" parameter from another member's redirect. Clients drop credentials
+  // on redirects, so the handler checks the ticket instead.
   read_or_ticket,
-  push,  // create or update
+  push,  // Create or update permission on {name}.
   remove,
-  metrics,  // may read the metrics
+  metrics,  // Permission to read the metrics.
 };
 
-// One request on its way through a handler. Lives until the response is made.
+// The arguments of a handler. Valid until the handler returns.
 struct Call {
   http::Request& request;
   const Services& services;
   auth::Access access;
-  oci::RepositoryName repository;  // of routes with {name}
-  std::string parameter;           // of routes with another parameter
-  std::string ticket;              // of routes that take one; empty: none was shown
+  oci::RepositoryName repository;  // The value of {name}, if the route has it.
+  std::string parameter;           // The value of the route's other parameter, if any.
+  std::string ticket;              // For Need::read_or_ticket. Empty if the request has none.
 };
 
-// Errors become the specification's JSON (api/spec_error.h).
+// A returned error is sent in the specification's JSON format (see api/spec_error.h).
 using RouteHandler = io::Task<Result<http::Response>> (*)(Call& call);
 
 struct Route {
@@ -55,39 +55,41 @@ struct Route {
   std::string pattern;
   Need need = Need::identity;
   RouteHandler handler = nullptr;
-  // A longer declared body is refused before the handler runs; absent: any length (it is streamed).
+  // A larger Content-Length is rejected before the handler runs. nullopt is for streamed bodies of any length.
   std::optional<std::uint64_t> body_limit = small_body;
-  Subject body_is = Subject::request;  // what the error then concerns
+  Subject body_subject = Subject::request;  // The subject of that error.
+  // Whether requests appear in the access log.
   bool logged = true;
-  bool says_existing = true;  // what it answers well is of a repository that exists
+  bool implies_existence = true;  // Whether success implies that the repository exists.
 };
 
-// Immutable once made.
+// Thread safety: immutable after construction.
 class RouteTable {
  public:
   explicit RouteTable(std::vector<Route> routes);
 
   struct Match {
-    const Route* route = nullptr;        // null: no route has this method (or path)
-    std::vector<http::Method> methods;   // filled when route is null: what the path allows; empty: no such path
-    std::vector<std::string_view> name;  // the segments of {name}
+    const Route* route = nullptr;  // Null if no route matches the method and path.
+    // If `route` is null, the methods that the path supports. Empty for an unknown path.
+    std::vector<http::Method> methods;
+    std::vector<std::string_view> name;  // The segments of {name}.
     std::string_view parameter;
-    bool head_of_get = false;  // a HEAD answered by the GET route, without its body
+    bool head_of_get = false;  // A HEAD request that matched the GET route.
   };
   Match match(http::Method method, const std::vector<std::string>& segments) const;
   const std::vector<Route>& routes() const { return routes_; }
 
  private:
   struct Pattern {
-    std::vector<std::string> head;  // before {name}; the whole pattern if there is none
-    std::vector<std::string> tail;  // after {name}; "{" stands for a parameter
+    std::vector<std::string> head;  // The segments before {name}, or all segments if there is no {name}.
+    std::vector<std::string> tail;  // The segments after {name}. "{" stands for a parameter.
     bool has_name = false;
   };
   static Pattern compile(std::string_view text);
   static bool fits(const Pattern& pattern, const std::vector<std::string>& segments, Match& match);
 
   std::vector<Route> routes_;
-  std::vector<Pattern> patterns_;  // of routes_, in their order
+  std::vector<Pattern> patterns_;  // Parallel to routes_.
 };
 
 }  // namespace hansa::api

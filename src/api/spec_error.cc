@@ -20,9 +20,9 @@ constexpr SpecError unauthorized{401, "UNAUTHORIZED", "authentication required"}
 constexpr SpecError denied{403, "DENIED", "requested access to the resource is denied"};
 constexpr SpecError unsupported{405, "UNSUPPORTED", "the operation is unsupported"};
 constexpr SpecError too_many{429, "TOOMANYREQUESTS", "too many requests"};
-// Not the specification's: for what it has no code for. Clients go by the status.
-constexpr SpecError unavailable{503, "UNAVAILABLE", "the registry cannot do this now"};
-constexpr SpecError unknown{500, "UNKNOWN", "an error of the registry itself"};
+// The specification has no codes for these cases. Clients act on the status.
+constexpr SpecError unavailable{503, "UNAVAILABLE", "the registry is temporarily unavailable"};
+constexpr SpecError unknown{500, "UNKNOWN", "internal server error"};
 
 SpecError with(SpecError error, int status) {
   error.status = status;
@@ -61,14 +61,14 @@ SpecError not_found(Subject subject) {
     case Subject::media_type:
     case Subject::none:
     case Subject::request: return with(unsupported, 404);
-    // A file of ours that should be there: not the client's business.
+    // A missing file of the server is an internal error.
     case Subject::config:
     case Subject::file: return unknown;
   }
   return unknown;
 }
 
-SpecError refused(Subject subject) {  // unsupported
+SpecError unsupported_for(Subject subject) {  // Maps ErrorCode::unsupported.
   switch (subject) {
     case Subject::media_type: return with(manifest_invalid, 415);
     case Subject::manifest:
@@ -104,15 +104,15 @@ SpecError spec_error_of(const Error& error) {
     case ErrorCode::range: return with(error.subject == Subject::upload ? upload_invalid : size_invalid, 416);
     case ErrorCode::too_large: return with(about_manifest(error.subject) ? manifest_invalid : size_invalid, 413);
     case ErrorCode::too_many:
-      // Too many tags in one URL; everything else is about slowing down.
+      // Too many tags in one URL give 414. In all other cases the client should slow down.
       return error.subject == Subject::tag ? with(manifest_invalid, 414) : too_many;
     case ErrorCode::out_of_space: return with(unavailable, 507);
     case ErrorCode::unauthenticated: return unauthorized;
     case ErrorCode::denied: return denied;
-    case ErrorCode::unsupported: return refused(error.subject);
+    case ErrorCode::unsupported: return unsupported_for(error.subject);
     case ErrorCode::disconnected: return upload_invalid;
     case ErrorCode::timeout: return error.subject == Subject::request ? with(upload_invalid, 408) : unavailable;
-    // Bytes that cannot be had now are 503, never 404; a lost race and an unsettled commit may be tried again.
+    // Temporarily unavailable content is 503, never 404. A conflict or a commit with an unknown outcome may be retried.
     case ErrorCode::corrupt:
     case ErrorCode::conflict:
     case ErrorCode::unavailable:
@@ -126,13 +126,12 @@ SpecError spec_error_of(const Error& error) {
 
 namespace {
 
-// For clients: our own files are named in the log alone.
+// Returns the description for the client, which must not contain the server's file paths.
 std::string description_of(const Error& error, int status) {
   if (status == 500) return "the server's log has the details of this error";
   if (error.code == ErrorCode::out_of_space && error.subject == Subject::file) {
-    return "the disk of this registry is full, so nothing can be pushed; pulls and deletes go on. Ask who runs it to "
-           "make "
-           "room; the server's log names the file";
+    return "the registry's disk is full, so pushes fail; pulls and deletes still work. Ask the administrator to free "
+           "space; the server's log names the file";
   }
   return error.message;
 }
@@ -148,7 +147,7 @@ http::Response error_response(const Error& error) {
   response.status = spec.status;
   response.headers.add("Content-Type", "application/json");
   if (spec.status == 429 || spec.status == 503) response.headers.add("Retry-After", std::string(retry_after_seconds));
-  // A client's bytes may stand in the message: whatever is not UTF-8 becomes U+FFFD.
+  // The message may quote client input, so replace invalid UTF-8 with U+FFFD.
   response.body = body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   return response;
 }

@@ -1,4 +1,4 @@
-// From Error to the answer that the distribution specification asks for (spec.md, "Error Codes").
+// Converts an Error to the response that the OCI distribution specification requires (spec.md, "Error Codes").
 #pragma once
 
 #include <string_view>
@@ -10,17 +10,17 @@ namespace hansa::api {
 
 struct SpecError {
   int status = 500;
-  std::string_view code;     // e.g. BLOB_UNKNOWN
-  std::string_view message;  // the fixed text that belongs to the code
+  std::string_view code;     // For example BLOB_UNKNOWN.
+  std::string_view message;  // The fixed text for `code`.
 };
 
 inline constexpr std::string_view retry_after_seconds = "1";
 
-// The one place where errors become statuses and codes.
+// Returns the HTTP status and error code for `error`. No other code makes this mapping.
 SpecError spec_error_of(const Error& error);
 
-// {"errors":[{"code","message","detail":{"description"}}]} with its status; Retry-After on 429 and 503. What a 500 says
-// about our inside stays in the log.
+// Returns a response with the body {"errors":[{"code","message","detail":{"description"}}]}. Statuses 429 and 503 get
+// Retry-After. Status 500 omits the details, which appear only in the log.
 http::Response error_response(const Error& error);
 
 }  // namespace hansa::api

@@ -6,16 +6,16 @@
 namespace hansa::api {
 namespace {
 
-constexpr std::string_view path = "/v2/_hansa/token";
+constexpr std::string_view token_path = "/v2/_hansa/token";
 
-io::Task<Result<http::Response>> give_token(Call& call) {
+io::Task<Result<http::Response>> issue_token(Call& call) {
   const auto login = call.request.headers.get("Authorization").value_or("");
   HANSA_CO_TRY(const std::string token, call.services.authenticator.token(login));
-  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(auth::token_life).count();
+  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(auth::token_lifetime).count();
   http::Response response;
   response.headers.add("Content-Type", "application/json");
   response.headers.add("Cache-Control", "no-store");
-  // Without issued_at the client counts from now on its own clock. The token is base64.
+  // Without issued_at, the client measures the lifetime on its own clock. The token is base64 and needs no escaping.
   response.body =
       R"({"token":")" + token + R"(","access_token":")" + token + R"(","expires_in":)" + std::to_string(seconds) + "}";
   co_return response;
@@ -25,12 +25,12 @@ io::Task<Result<http::Response>> give_token(Call& call) {
 
 std::string token_challenge(const std::string& external_url, bool refused) {
   if (external_url.empty()) return "";
-  return "Bearer realm=\"" + external_url + std::string(path) + "\",service=\"" +
+  return "Bearer realm=\"" + external_url + std::string(token_path) + "\",service=\"" +
          external_url.substr(external_url.find("//") + 2) + "\"" + (refused ? ",error=\"invalid_token\"" : "");
 }
 
 Route token_route() {
-  return {.pattern = std::string(path), .need = Need::identity, .handler = give_token};
+  return {.pattern = std::string(token_path), .need = Need::identity, .handler = issue_token};
 }
 
 }  // namespace hansa::api

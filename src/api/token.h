@@ -1,4 +1,4 @@
-// Where docker fetches its tokens (auth/token.h): the challenge that names the place, and the route there.
+// The token endpoint for docker (see auth/token.h), and the challenge that points clients to it.
 #pragma once
 
 #include <string>
@@ -7,14 +7,16 @@
 
 namespace hansa::api {
 
-// The value of WWW-Authenticate that sends a client to the route below, at `external_url` (Options::external_url).
-// Empty where that is not said: the Host of a request does not tell, for a proxy may have put its own there, and
-// clients would send passwords to another server, or in the clear. `refused`: the client showed a token, which is not
-// taken.
+// Returns the WWW-Authenticate value that sends a client to the token endpoint at `external_url`. `refused` means that
+// the client's token was rejected.
+//
+// Returns an empty string if `external_url` is empty. The Host header is not a safe substitute, because a proxy may
+// have replaced it, and clients would then send passwords to another server or unencrypted.
 std::string token_challenge(const std::string& external_url, bool refused);
 
-// GET /v2/_hansa/token, with a password or without: {"token": ...}. `scope`, `service` and the like change nothing: a
-// token has the rights that its user has when it is shown.
+// Returns the route for GET /v2/_hansa/token, which issues {"token": ...} to authenticated and anonymous clients.
+// Parameters such as `scope` and `service` are ignored, because a token carries its user's permissions at the time of
+// use.
 Route token_route();
 
 }  // namespace hansa::api

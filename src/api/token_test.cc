@@ -27,7 +27,7 @@ class TokenTest : public ::testing::Test {
   testing::Fixture fixture{registry};
 };
 
-TEST_F(TokenTest, IsFetchedWithALoginOrWithout) {
+TEST_F(TokenTest, IsIssuedWithAndWithoutLogin) {
   const auto response = fixture.get("/v2/_hansa/token?service=x&scope=repository:a:pull", {{"Authorization", "alice"}});
   EXPECT_EQ(response.status, 200);
   EXPECT_EQ(header(response, "Cache-Control"), "no-store");
@@ -36,7 +36,7 @@ TEST_F(TokenTest, IsFetchedWithALoginOrWithout) {
   expect_error(fixture.get("/v2/_hansa/token", {{"Authorization", "mallory"}}), 401, "UNAUTHORIZED");
 }
 
-TEST_F(TokenTest, TheChallengeSaysWhetherTheTokenOrTheRightIsMissing) {
+TEST_F(TokenTest, ChallengeDistinguishesInvalidTokenFromMissingPermission) {
   const std::string challenge = R"(Bearer realm="https://hub.example/v2/_hansa/token",service="hub.example")";
   const auto refused = [&](const testing::Fields& fields) {
     testing::Fields all = fields;
@@ -51,8 +51,8 @@ TEST_F(TokenTest, TheChallengeSaysWhetherTheTokenOrTheRightIsMissing) {
   EXPECT_EQ(refused({}), R"(Basic realm="here")");
 }
 
-// Some proxies put their own address there, to which a client would send its password.
-TEST_F(TokenTest, TheHostOfARequestIsNoAddressToSendPasswordsTo) {
+// Some proxies put their own address in Host, and the client would send its password there.
+TEST_F(TokenTest, HostHeaderIsNotUsedAsTokenRealm) {
   fixture.options.external_url = "";
   fixture.set_routes({});
   const auto response = fixture.get("/v2/_hansa/token", {{"Authorization", "mallory"}, {"Host", "127.0.0.1:5000"}});

@@ -1,4 +1,4 @@
-// The files of src/api/ui as they stand in the program: made at build time by tools/embed.py.
+// The files of ui/cluster, which tools/embed.py embeds in the program at build time.
 #pragma once
 
 #include <span>
@@ -7,7 +7,7 @@
 namespace hansa::api {
 
 struct UiFile {
-  std::string_view name;  // without a directory
+  std::string_view name;  // Base name.
   std::string_view text;
 };
 

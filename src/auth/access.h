@@ -1,4 +1,4 @@
-// Access: what one caller may do, decided purely from an access policy and an identity (zot's accessControl model).
+// Authorization. An access policy and an identity determine what a caller may do, as in zot's accessControl.
 #pragma once
 
 #include <cstdint>
@@ -11,43 +11,46 @@
 namespace hansa::auth {
 
 enum class Action : std::uint8_t { read, create, update, remove };
-std::string_view to_string(Action action);  // zot's names: read, create, update, delete
+std::string_view to_string(Action action);  // Returns zot's name: read, create, update or delete.
 
 struct Identity {
-  std::string user;  // empty: anonymous
+  std::string user;  // Empty for an anonymous caller.
   std::vector<std::string> groups;
   bool anonymous() const { return user.empty(); }
 };
 
-// Pure and immutable; shared by all requests until a reload replaces it. Thread-safe.
+// An immutable, thread-safe policy that all requests share until a reload replaces it.
 class AccessPolicy {
  public:
   virtual ~AccessPolicy() = default;
-  virtual bool allows(const Identity& who, Action action, const oci::RepositoryName& where) const = 0;
-  virtual bool is_admin(const Identity& who) const = 0;
+  virtual bool allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const = 0;
+  virtual bool is_admin(const Identity& caller) const = 0;
 };
 
-// The policy when accessControl is absent: everyone may do everything.
+// Returns the policy used when accessControl is absent, which allows every action.
 std::shared_ptr<const AccessPolicy> allow_everything();
 
-// One caller with the policy in force when the request arrived.
+// A caller's identity, together with the policy that was in force when its request arrived.
 class Access {
  public:
-  Access(Identity who, std::shared_ptr<const AccessPolicy> policy) : who_(std::move(who)), policy_(std::move(policy)) {}
-  const Identity& identity() const { return who_; }
-  bool may(Action action, const oci::RepositoryName& where) const { return policy_->allows(who_, action, where); }
-  bool may_push(const oci::RepositoryName& where) const {
-    return may(Action::create, where) || may(Action::update, where);
+  Access(Identity caller, std::shared_ptr<const AccessPolicy> policy)
+      : identity_(std::move(caller)), policy_(std::move(policy)) {}
+  const Identity& identity() const { return identity_; }
+  bool may(Action action, const oci::RepositoryName& repository) const {
+    return policy_->allows(identity_, action, repository);
   }
-  bool is_admin() const { return policy_->is_admin(who_); }
+  bool may_push(const oci::RepositoryName& repository) const {
+    return may(Action::create, repository) || may(Action::update, repository);
+  }
+  bool is_admin() const { return policy_->is_admin(identity_); }
 
-  // Where the request comes from (http::client_network); empty: not known. It gives no rights: limits per client go by
-  // it where there is no user.
+  // Returns the caller's network (http::client_network), or an empty string if it is unknown. It grants no rights.
+  // Per-client limits use it for anonymous callers.
   const std::string& client() const { return client_; }
-  void came_from(std::string client) { client_ = std::move(client); }
+  void set_client(std::string client) { client_ = std::move(client); }
 
  private:
-  Identity who_;
+  Identity identity_;
   std::string client_;
   std::shared_ptr<const AccessPolicy> policy_;
 };

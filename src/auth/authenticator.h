@@ -1,4 +1,5 @@
-// Authenticator: who sends a request. Thread-safe; passwords are checked on the auth pool, in constant time.
+// An Authenticator determines who sent a request. Passwords are checked on Pool::auth and compared in constant time.
+// Thread-safe.
 #pragma once
 
 #include <optional>
@@ -10,34 +11,35 @@
 
 namespace hansa::auth {
 
-// One request's proof of who sends it.
+// The parts of a request that matter for authentication.
 struct Credentials {
-  std::optional<std::string> authorization = {};  // the Authorization field; absent: none was sent
-  bool several = false;                           // more than one Authorization field: refused
-  std::string certificate_name = {};              // common name of the client's verified certificate; empty: none
+  std::optional<std::string> authorization = {};  // The Authorization field, if one was sent.
+  bool several = false;                           // The request has several Authorization fields and is rejected.
+  std::string certificate_name = {};              // The common name of the verified client certificate, if any.
   std::string user_agent = {};
-  std::string client = {};  // where the request comes from (http::client_network); empty: not known
-  bool ping = false;        // the request asks whether to log in (see logs_in_by_ping() in basic_authenticator.h)
-  bool metrics = false;     // the request asks for the metrics, which may be open where nothing else is
+  std::string client = {};  // The caller's network (http::client_network), if known.
+  bool ping = false;        // The request is the /v2/ ping. See logs_in_by_ping() in basic_authenticator.h.
+  bool metrics = false;     // The request is for the metrics, which have their own anonymous access setting.
 };
 
 class Authenticator {
  public:
   virtual ~Authenticator() = default;
-  // The caller with the policy now in force. Without credentials: the anonymous caller where some policy or the absence
-  // of every method allows one, else unauthenticated. Wrong credentials are unauthenticated, never anonymous.
+  // Returns the caller and the current policy. A request without credentials is anonymous if a policy allows that or no
+  // authentication method is configured. Otherwise it fails with unauthenticated. Wrong credentials always fail and are
+  // never treated as anonymous.
   virtual io::Task<Result<Access>> authenticate(Credentials credentials) = 0;
-  // True when some method of authentication is configured.
+  // Returns true if any authentication method is configured.
   virtual bool enabled() const = 0;
-  // The value of WWW-Authenticate on a 401: Basic realm="...".
+  // Returns the WWW-Authenticate value for a 401 response: Basic realm="...".
   virtual std::string challenge() const = 0;
-  // Whether who sent these and was refused is to be told where to fetch a token, instead of challenge().
+  // Returns true if the 401 for these rejected credentials should point to the token endpoint instead of challenge().
   virtual bool wants_token(const Credentials& refused) const = 0;
-  // What "Authorization: Bearer" may carry for a while (auth/token.h) instead of `login`: an Authorization field that
-  // authenticate() has accepted, or nothing. unauthenticated: it is a token itself.
+  // Issues a short-lived Bearer token (auth/token.h) for `login`, which is either empty or an Authorization field that
+  // authenticate() accepted. Fails with unauthenticated if `login` is itself a token.
   virtual Result<std::string> token(std::string_view login) const = 0;
-  // Who may read the metrics (zot's accessControl.metrics).
-  virtual bool may_read_metrics(const Identity& who) const = 0;
+  // Returns true if the caller may read the metrics (zot's accessControl.metrics).
+  virtual bool may_read_metrics(const Identity& caller) const = 0;
 };
 
 }  // namespace hansa::auth

@@ -13,7 +13,7 @@
 namespace hansa::auth {
 namespace {
 
-// alice:secret and bob:hunter2 by bcrypt, five:secret5 and six:secret6 by SHA-crypt; mallory's MD5 is left out.
+// alice:secret and bob:hunter2 use bcrypt, five:secret5 and six:secret6 use SHA-crypt. mallory uses MD5 and is ignored.
 constexpr std::string_view kFile =
     "alice:$2y$04$SJI9409nQupzPbMMsBb31.EmEoB8mFS4.93FG99bC9QMhZEXZ6pWG\n"
     "bob:$2y$04$X1H03q.HscZjbCaUbbEffu51gfrvhWF.8UAn.ZkA0dCd7nkp6Htcm\r\n"
@@ -22,9 +22,9 @@ constexpr std::string_view kFile =
     "mallory:$apr1$avbLTEQW$i4NcO8QfsbAgAqZ.Yyyi//\n"
     "six:$6$abcdefgh$xCmU6eXePqd8uT3.jYlk3Fgv/roflqiCi/twHrvHhPTT4qT0rTqu/3ZTFEf6uqFcl7eKyk81ngZEadU/ehEy51\n";
 
-constexpr const char* kAlice = "Basic YWxpY2U6c2VjcmV0";       // alice:secret
-constexpr const char* kAliceWrong = "Basic YWxpY2U6d3Jvbmc=";  // alice:wrong
-constexpr const char* kNobody = "Basic bm9ib2R5OnNlY3JldA==";  // nobody:secret
+constexpr const char* kAlice = "Basic YWxpY2U6c2VjcmV0";            // alice:secret
+constexpr const char* kAliceWrong = "Basic YWxpY2U6d3Jvbmc=";       // alice:wrong
+constexpr const char* kUnknownUser = "Basic c3RyYW5nZXI6c2VjcmV0";  // stranger:secret
 
 std::string basic(const std::string& user_and_password) {
   const auto* plain = reinterpret_cast<const unsigned char*>(user_and_password.data());
@@ -68,7 +68,7 @@ class Authentication : public testing::Test {
   }
 };
 
-TEST(Htpasswd, knows_bcrypt_and_sha_crypt_and_nothing_weaker) {
+TEST(Htpasswd, AcceptsOnlyBcryptAndShaCrypt) {
   const Htpasswd file = Htpasswd::parse(kFile);
   EXPECT_EQ(file.size(), 4U);
   ASSERT_EQ(file.warnings().size(), 1U);
@@ -82,10 +82,10 @@ TEST(Htpasswd, knows_bcrypt_and_sha_crypt_and_nothing_weaker) {
   EXPECT_FALSE(file.verify("mallory", "x", 0));
   EXPECT_FALSE(file.verify("alice", std::string("secret\0tail", 11), 0));
   EXPECT_FALSE(file.verify("alice", "", 0));
-  for (std::uint64_t salt = 0; salt < 8; ++salt) EXPECT_FALSE(file.verify("nobody", "secret", salt));
+  for (std::uint64_t salt = 0; salt < 8; ++salt) EXPECT_FALSE(file.verify("stranger", "secret", salt));
 }
 
-TEST(Htpasswd, the_last_line_of_a_user_counts_and_an_empty_file_admits_nobody) {
+TEST(Htpasswd, LastLineWinsAndEmptyFileRejectsAll) {
   const Htpasswd twice = Htpasswd::parse(
       "a:$2y$04$SJI9409nQupzPbMMsBb31.EmEoB8mFS4.93FG99bC9QMhZEXZ6pWG\n"
       "a:$5$abcdefgh$AVKsPBNtNFkXXKvvkrPMobKUZbm0i7P2XfVbwGW9BS/");
@@ -96,7 +96,7 @@ TEST(Htpasswd, the_last_line_of_a_user_counts_and_an_empty_file_admits_nobody) {
   EXPECT_FALSE(none.verify("a", "secret", 0));
 }
 
-TEST(Htpasswd, a_user_is_locked_out_by_a_line_without_a_hash_and_what_stands_behind_a_hash_is_a_comment) {
+TEST(Htpasswd, InvalidHashLocksUserOutAndTrailingCommentIsIgnored) {
   const std::string hash = "$2y$04$SJI9409nQupzPbMMsBb31.EmEoB8mFS4.93FG99bC9QMhZEXZ6pWG";
   const Htpasswd file =
       Htpasswd::parse("a:" + hash + "\nb:" + hash + " \nc:" + hash + ":the robot\na:!\nd:" + hash + "LOCKED");
@@ -106,7 +106,7 @@ TEST(Htpasswd, a_user_is_locked_out_by_a_line_without_a_hash_and_what_stands_beh
   EXPECT_TRUE(file.verify("c", "secret", 0));
 }
 
-TEST(Htpasswd, names_that_are_not_utf8_are_left_out_with_a_warning) {
+TEST(Htpasswd, SkipsNonUtf8NamesWithWarning) {
   const std::string hash = ":$2y$04$SJI9409nQupzPbMMsBb31.EmEoB8mFS4.93FG99bC9QMhZEXZ6pWG\n";
   const Htpasswd file = Htpasswd::parse("m\xC3\xBCller" + hash + "m\xFCller" + hash);
   EXPECT_EQ(file.size(), 1U);
@@ -115,7 +115,7 @@ TEST(Htpasswd, names_that_are_not_utf8_are_left_out_with_a_warning) {
   EXPECT_TRUE(file.warnings()[0].starts_with("line 2: "));
 }
 
-TEST(BasicField, is_parsed_strictly) {
+TEST(BasicField, IsParsedStrictly) {
   const auto good = parse_basic("bAsIc  YWxpY2U6c2VjOnJldA==");  // alice:sec:ret, the scheme in any case
   ASSERT_TRUE(good);
   EXPECT_EQ(good->user, "alice");
@@ -132,7 +132,7 @@ TEST(BasicField, is_parsed_strictly) {
   EXPECT_EQ(quoted("my \"realm\"\n"), "\"my \\\"realm\\\" \"");
 }
 
-TEST_F(Authentication, passwords_are_checked_and_right_ones_remembered_for_a_while) {
+TEST_F(Authentication, CachesOnlyCorrectPasswordsForLimitedTime) {
   BasicAuthenticator authenticator(clock, random, with_users());
   EXPECT_TRUE(authenticator.enabled());
   EXPECT_EQ(authenticator.challenge(), "Basic realm=\"Authorization Required\"");
@@ -142,18 +142,18 @@ TEST_F(Authentication, passwords_are_checked_and_right_ones_remembered_for_a_whi
   EXPECT_EQ(name_of(ask(authenticator, kAliceWrong)), "unauthenticated");
   EXPECT_EQ(name_of(ask(authenticator, kAliceWrong)), "unauthenticated");
   EXPECT_EQ(authenticator.hashes_computed(), 3U);
-  world.run_for(remember_for);
+  world.run_for(password_cache_ttl);
   EXPECT_EQ(name_of(ask(authenticator, kAlice)), "user:alice");
   EXPECT_EQ(authenticator.hashes_computed(), 4U);
 }
 
-TEST_F(Authentication, unknown_users_cost_a_hash_too) {
+TEST_F(Authentication, UnknownUserAlsoCostsOneHash) {
   BasicAuthenticator authenticator(clock, random, with_users());
-  EXPECT_EQ(name_of(ask(authenticator, kNobody)), "unauthenticated");
+  EXPECT_EQ(name_of(ask(authenticator, kUnknownUser)), "unauthenticated");
   EXPECT_EQ(authenticator.hashes_computed(), 1U);
 }
 
-TEST_F(Authentication, a_reload_forgets_remembered_passwords) {
+TEST_F(Authentication, ReloadClearsPasswordCache) {
   BasicAuthenticator authenticator(clock, random, with_users());
   EXPECT_EQ(name_of(ask(authenticator, kAlice)), "user:alice");
   AuthSettings without_alice;
@@ -162,14 +162,14 @@ TEST_F(Authentication, a_reload_forgets_remembered_passwords) {
   EXPECT_EQ(name_of(ask(authenticator, kAlice)), "unauthenticated");
 }
 
-TEST_F(Authentication, callers_without_credentials_are_anonymous_only_where_something_admits_them) {
+TEST_F(Authentication, AnonymousAccessRequiresPolicyOrDisabledAuthentication) {
   Credentials none;
   Credentials empty{.authorization = "Basic Og==", .certificate_name = {}, .user_agent = {}};
   AuthSettings settings;
   BasicAuthenticator open(clock, random, settings);
   EXPECT_FALSE(open.enabled());
   EXPECT_EQ(name_of(ask(open, none)), "user:");
-  EXPECT_EQ(name_of(ask(open, kAliceWrong)), "user:");  // no method: what is sent is not looked at
+  EXPECT_EQ(name_of(ask(open, kAliceWrong)), "user:");  // With authentication disabled, credentials are ignored.
   BasicAuthenticator closed(clock, random, with_users());
   EXPECT_EQ(name_of(ask(closed, none)), "unauthenticated");
   EXPECT_EQ(name_of(ask(closed, empty)), "unauthenticated");
@@ -178,13 +178,13 @@ TEST_F(Authentication, callers_without_credentials_are_anonymous_only_where_some
   BasicAuthenticator mixed(clock, random, settings);
   EXPECT_EQ(name_of(ask(mixed, none)), "user:");
   EXPECT_EQ(name_of(ask(mixed, empty)), "user:");
-  EXPECT_EQ(name_of(ask(mixed, kAliceWrong)), "unauthenticated");  // wrong is never anonymous
+  EXPECT_EQ(name_of(ask(mixed, kAliceWrong)), "unauthenticated");  // Wrong credentials are never anonymous.
   settings.policy = policy(false, true);
   BasicAuthenticator named(clock, random, settings);
   EXPECT_EQ(name_of(ask(named, none)), "unauthenticated");
 }
 
-TEST_F(Authentication, metrics_that_are_open_to_all_open_nothing_else) {
+TEST_F(Authentication, AnonymousMetricsGrantNoOtherAccess) {
   PolicyOptions options;
   options.metrics_anonymous = true;
   AuthSettings settings = with_users();
@@ -194,7 +194,7 @@ TEST_F(Authentication, metrics_that_are_open_to_all_open_nothing_else) {
   EXPECT_EQ(name_of(ask(authenticator, Credentials{.metrics = true})), "user:");
 }
 
-TEST_F(Authentication, dockers_ping_is_refused_where_named_and_anonymous_rights_mix) {
+TEST_F(Authentication, DockerPingIsRejectedUnderMixedPolicy) {
   Credentials ping{.authorization = {}, .certificate_name = {}, .user_agent = "docker/24.0.5 go/go1.20", .ping = true};
   AuthSettings settings = with_users();
   settings.policy = policy(true, true);
@@ -212,7 +212,7 @@ TEST_F(Authentication, dockers_ping_is_refused_where_named_and_anonymous_rights_
   }
 }
 
-TEST_F(Authentication, docker_is_sent_for_a_token_which_stands_for_its_login_or_for_none) {
+TEST_F(Authentication, DockerGetsTokenWithOrWithoutLogin) {
   AuthSettings settings = with_users();
   settings.policy = policy(true, true);
   BasicAuthenticator mixed(clock, random, settings);
@@ -225,8 +225,8 @@ TEST_F(Authentication, docker_is_sent_for_a_token_which_stands_for_its_login_or_
   EXPECT_EQ(name_of(ask(mixed, with_token(kAlice))), "user:alice");
   EXPECT_EQ(name_of(ask(mixed, docker("Bearer nonsense"))), "unauthenticated");
   EXPECT_TRUE(mixed.wants_token(docker("Bearer nonsense")));
-  EXPECT_FALSE(mixed.token(*with_token(kAlice).authorization)) << "a token earns no other";
-  // Everybody else logs in as before.
+  EXPECT_FALSE(mixed.token(*with_token(kAlice).authorization)) << "a token must not be exchangeable for another";
+  // Other clients and requests still get the Basic challenge.
   EXPECT_FALSE(mixed.wants_token(docker(kAliceWrong)));
   EXPECT_FALSE(mixed.wants_token({.user_agent = "skopeo/1.9", .ping = true}));
   EXPECT_FALSE(mixed.wants_token({.user_agent = "docker/24.0.5 go/go1.20"}));
@@ -235,7 +235,7 @@ TEST_F(Authentication, docker_is_sent_for_a_token_which_stands_for_its_login_or_
   EXPECT_FALSE(BasicAuthenticator(clock, random, with_users()).wants_token(docker({})));
 }
 
-TEST_F(Authentication, a_token_is_taken_by_all_with_its_secret_until_the_password_changes) {
+TEST_F(Authentication, TokenIsValidOnNodesWithSameSecretUntilPasswordChanges) {
   AuthSettings settings = with_users();
   BasicAuthenticator one(clock, random, settings, "the cluster's");
   // The same password, hashed with another salt.
@@ -249,17 +249,17 @@ TEST_F(Authentication, a_token_is_taken_by_all_with_its_secret_until_the_passwor
   settings.users = Htpasswd::parse("alice:$5$abcdefgh$AVKsPBNtNFkXXKvvkrPMobKUZbm0i7P2XfVbwGW9BS/\n");
   other.replace(settings);
   EXPECT_EQ(name_of(ask(other, field.c_str())), "unauthenticated");
-  world.run_for(token_life + token_leeway + std::chrono::seconds(1));
+  world.run_for(token_lifetime + token_leeway + std::chrono::seconds(1));
   EXPECT_EQ(name_of(ask(one, field.c_str())), "unauthenticated");
 }
 
-TEST_F(Authentication, several_fields_are_refused) {
+TEST_F(Authentication, RejectsMultipleAuthorizationFields) {
   BasicAuthenticator authenticator(clock, random, with_users());
   Credentials twice{.authorization = kAlice, .several = true, .certificate_name = {}, .user_agent = {}};
   EXPECT_EQ(name_of(ask(authenticator, twice)), "unauthenticated");
 }
 
-TEST_F(Authentication, a_client_certificate_names_its_user) {
+TEST_F(Authentication, ClientCertificateIdentifiesUser) {
   AuthSettings settings;
   settings.client_certificates = true;
   settings.policy = policy(false, true);
@@ -271,7 +271,7 @@ TEST_F(Authentication, a_client_certificate_names_its_user) {
   EXPECT_EQ(name_of(ask(authenticator, Credentials{})), "unauthenticated");
 }
 
-TEST_F(Authentication, a_refusal_waits_for_the_fail_delay) {
+TEST_F(Authentication, RejectionWaitsForFailDelay) {
   AuthSettings settings = with_users();
   settings.fail_delay = std::chrono::seconds(3);
   BasicAuthenticator authenticator(clock, random, settings);
@@ -282,7 +282,7 @@ TEST_F(Authentication, a_refusal_waits_for_the_fail_delay) {
   EXPECT_GE(world.now() - start, std::chrono::seconds(3));
 }
 
-TEST_F(Authentication, one_client_that_guesses_leaves_room_for_the_others_to_log_in) {
+TEST_F(Authentication, GuessingClientDoesNotBlockOtherLogins) {
   BasicAuthenticator authenticator(clock, random, with_users());
   std::map<std::string, std::size_t> seen;
   {
@@ -298,13 +298,13 @@ TEST_F(Authentication, one_client_that_guesses_leaves_room_for_the_others_to_log
     scope.spawn("login", from("other", kAlice));
     ASSERT_TRUE(world.run_until([&] { return scope.running() == 0; }));
   }
-  EXPECT_EQ(seen["guesser unauthenticated"], max_password_checks_of_one);
-  EXPECT_EQ(seen["guesser too_many"], max_password_checks - max_password_checks_of_one);
+  EXPECT_EQ(seen["guesser unauthenticated"], max_password_checks_per_client);
+  EXPECT_EQ(seen["guesser too_many"], max_password_checks - max_password_checks_per_client);
   EXPECT_EQ(seen["other user:alice"], 1U);
   EXPECT_EQ(name_of(ask(authenticator, {.authorization = kAliceWrong, .client = "guesser"})), "unauthenticated");
 }
 
-TEST_F(Authentication, many_machines_with_one_password_behind_one_address_wait_for_one_hash) {
+TEST_F(Authentication, ConcurrentIdenticalLoginsShareOneHash) {
   BasicAuthenticator authenticator(clock, random, with_users());
   std::map<std::string, std::size_t> seen;
   {
@@ -319,7 +319,7 @@ TEST_F(Authentication, many_machines_with_one_password_behind_one_address_wait_f
       leaving.cancel();
       co_return;
     };
-    // The first of these computes the hash; that it is cancelled meanwhile hurts nobody else.
+    // The first request computes the hash. Cancelling it must not affect the others.
     leaving.spawn("first", log_in(kAlice));
     leaving.spawn("second", log_in(kAlice));
     for (std::size_t i = 0; i < 2 * max_password_checks; ++i) staying.spawn("login", log_in(kAlice));
@@ -328,7 +328,7 @@ TEST_F(Authentication, many_machines_with_one_password_behind_one_address_wait_f
     EXPECT_EQ(seen["user:alice"], 2 * max_password_checks + 1);
     EXPECT_EQ(seen["cancelled"], 1U);
     EXPECT_EQ(authenticator.hashes_computed(), 1U);
-    // A wrong one is shared while it is computed, and not remembered.
+    // Concurrent checks of a wrong password also share a hash, but the result is not cached.
     for (int i = 0; i < 3; ++i) staying.spawn("guess", log_in(kAliceWrong));
     ASSERT_TRUE(world.run_until([&] { return staying.running() == 0; }));
   }
@@ -338,7 +338,7 @@ TEST_F(Authentication, many_machines_with_one_password_behind_one_address_wait_f
   EXPECT_EQ(authenticator.hashes_computed(), 3U);
 }
 
-TEST_F(Authentication, metrics_are_for_known_callers_unless_a_policy_says_more) {
+TEST_F(Authentication, MetricsRequireLoginUnlessPolicySpecifiesReaders) {
   BasicAuthenticator open(clock, random, {});
   EXPECT_TRUE(open.may_read_metrics({}));
   BasicAuthenticator closed(clock, random, with_users());

@@ -16,11 +16,11 @@ int base64_value(char c) {
   return c == '/' ? 63 : -1;
 }
 
-Error refused(std::string_view why) {
-  return make_error(ErrorCode::unauthenticated, Subject::request, std::string(why));
-}
-
 }  // namespace
+
+Error unauthenticated_error(std::string_view message) {
+  return make_error(ErrorCode::unauthenticated, Subject::request, std::string(message));
+}
 
 std::optional<std::string> base64_decode(std::string_view text) {
   while (!text.empty() && text.back() == '=') text.remove_suffix(1);
@@ -53,19 +53,20 @@ std::optional<std::string_view> after_scheme(std::string_view field, std::string
 }
 
 Result<UserPassword> parse_basic(std::string_view field) {
-  if (field.size() > max_authorization) return refused("the Authorization field is too long");
+  if (field.size() > max_authorization) return unauthenticated_error("the Authorization field is too long");
   const auto sent = after_scheme(field, "basic");
-  if (!sent) return refused("only the Basic scheme of authentication is known here");
+  if (!sent) return unauthenticated_error("only the Basic authentication scheme is supported");
   const auto plain = base64_decode(*sent);
-  if (!plain) return refused("the Authorization field is not valid base64");
+  if (!plain) return unauthenticated_error("the Authorization field is not valid base64");
   const std::size_t colon = plain->find(':');
-  if (colon == std::string::npos) return refused("the Authorization field holds no \"user:password\"");
+  if (colon == std::string::npos)
+    return unauthenticated_error("the Authorization field does not contain \"user:password\"");
   UserPassword result{plain->substr(0, colon), plain->substr(colon + 1)};
   if (result.user.size() > max_user || result.password.size() > max_password) {
-    return refused("the user's name or the password is too long");
+    return unauthenticated_error("the user name or password is too long");
   }
-  // The name goes into JSON, between members and into logs.
-  if (!is_utf8(result.user)) return refused("the user's name is not UTF-8");
+  // The name is written to JSON in peer requests and logs, which requires UTF-8.
+  if (!is_utf8(result.user)) return unauthenticated_error("the user name is not UTF-8");
   return result;
 }
 

@@ -1,4 +1,4 @@
-// The Authorization field of HTTP's Basic scheme (RFC 7617).
+// Parses the Authorization field of the HTTP Basic scheme (RFC 7617).
 #pragma once
 
 #include <optional>
@@ -9,24 +9,29 @@
 
 namespace hansa::auth {
 
-inline constexpr std::size_t max_authorization = 8 * 1024;  // bytes of the field
+inline constexpr std::size_t max_authorization = 8 * 1024;  // Maximum field length in bytes.
 
 struct UserPassword {
   std::string user;
   std::string password;
 };
 
-// What follows the name of `scheme` (in lower case) in an Authorization field; nullopt: it is of another scheme.
+// Returns an ErrorCode::unauthenticated error about the request.
+Error unauthenticated_error(std::string_view message);
+
+// Returns the text after `scheme` in an Authorization field, or nullopt if the field uses another scheme. `scheme` must
+// be lower case.
 std::optional<std::string_view> after_scheme(std::string_view field, std::string_view scheme);
 
-// Padding may be missing. nullopt: it is no base64.
+// Decodes base64 with optional padding. Returns nullopt if `text` is invalid.
 std::optional<std::string> base64_decode(std::string_view text);
 
-// "Basic dXNlcjpwYXNz"; the scheme's name without regard to case. unauthenticated: another scheme, no base64, no ':',
-// a name that is not UTF-8, or over a limit. The message never holds what was sent.
+// Parses a field such as "Basic dXNlcjpwYXNz". The scheme is case-insensitive. Fails with unauthenticated on another
+// scheme, invalid base64, a missing ':', a user name that is not UTF-8, or an exceeded limit. Error messages never
+// include the credentials.
 Result<UserPassword> parse_basic(std::string_view field);
 
-// A quoted-string for WWW-Authenticate.
+// Formats `text` as a quoted-string for WWW-Authenticate.
 std::string quoted(std::string_view text);
 
 }  // namespace hansa::auth

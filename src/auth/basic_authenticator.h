@@ -1,12 +1,11 @@
-// BasicAuthenticator: users from an htpasswd file, names from client certificates, anonymous callers where the policy
-// admits them. Everything that a reload changes is one immutable value that is replaced at once; a request goes on
-// with what was in force when it arrived.
+// Authenticates callers by htpasswd file or client certificate, and admits anonymous callers if the policy allows it. A
+// reload replaces all settings atomically. A request keeps the settings that were in force when it arrived.
 //
-// A password that was right is remembered for `remember_for` under an HMAC with a key of this process, so that a pull
-// of many layers costs one bcrypt. A reload forgets all of them. Wrong ones are never remembered.
+// A correct password is cached for `password_cache_ttl` as an HMAC under a per-process key, so that pulling many layers
+// costs one bcrypt. A reload clears the cache. Wrong passwords are never cached.
 //
-// Requests with the same name and password, right or wrong, wait for one hash: behind one address there may be hundreds
-// of machines with one pull secret.
+// Concurrent requests with the same user and password share one hash computation, because hundreds of machines behind
+// one address may use the same pull secret.
 #pragma once
 
 #include <atomic>
@@ -19,41 +18,43 @@
 #include "auth/basic.h"
 #include "auth/htpasswd.h"
 #include "auth/policy.h"
+#include "base/mutex.h"
 #include "base/per_client_quota.h"
 #include "io/clock.h"
 #include "io/random.h"
 #include "io/wait.h"
-#include "base/mutex.h"
 
 namespace hansa::auth {
 
-inline constexpr std::size_t max_remembered = 4096;      // verified passwords
-inline constexpr std::size_t max_password_checks = 256;  // waiting or running; more are too_many
-inline constexpr std::size_t max_password_checks_of_one = max_password_checks / 4;  // client: the others get in too
-inline constexpr std::size_t max_askers = 4096;  // requests that wait for one check; more are too_many
-inline constexpr io::Duration remember_for = std::chrono::minutes(5);
+inline constexpr std::size_t max_cached_passwords = 4096;
+inline constexpr std::size_t max_password_checks = 256;  // Queued or running. Further checks fail with too_many.
+// Leaves capacity for other clients.
+inline constexpr std::size_t max_password_checks_per_client = max_password_checks / 4;
+// Requests that share one check. Further ones fail with too_many.
+inline constexpr std::size_t max_check_waiters = 4096;
+inline constexpr io::Duration password_cache_ttl = std::chrono::minutes(5);
 
 struct AuthSettings {
   std::string realm = "Authorization Required";
-  io::Duration fail_delay{};                       // before a refusal of credentials is answered
-  std::optional<Htpasswd> users;                   // absent: no passwords are asked for
-  bool client_certificates = false;                // a verified client certificate names its user
-  std::shared_ptr<const ConfiguredPolicy> policy;  // null: everyone whom authentication admits may do everything
+  io::Duration fail_delay{};                       // Delays the rejection of wrong credentials.
+  std::optional<Htpasswd> users;                   // If absent, password authentication is disabled.
+  bool client_certificates = false;                // Uses a verified client certificate's name as the user.
+  std::shared_ptr<const ConfiguredPolicy> policy;  // If null, every admitted caller may do everything.
 };
 
-// Some clients send passwords only to a registry whose /v2/ demanded them: docker's, and the logins of helm, oras and
-// regctl, which else take any password for right. Where anonymous and named rights are mixed, their ping is therefore
-// refused, and they fetch a token: with the password, or without one where there is none. Others, and who only looks
-// whether the registry is well, get what everybody may read.
+// Returns true for clients that send a password only if the /v2/ ping returned 401. These are docker and the login
+// commands of helm, oras and regctl, which would otherwise accept any password. If the policy mixes anonymous and
+// authenticated rights, their ping is rejected and they fetch a token, with a password if they have one. Other clients,
+// including health checks, get anonymous access.
 bool logs_in_by_ping(std::string_view user_agent);
 
-// Thread-safe. `clock` and `random` outlive it.
+// Thread-safe. `clock` and `random` must outlive it.
 class BasicAuthenticator final : public Authenticator {
  public:
-  // `secret`: where others have the same, each takes the tokens of all; empty: nobody has it.
+  // Nodes with the same `secret` accept each other's tokens. If it is empty, tokens are valid only in this process.
   BasicAuthenticator(io::Clock& clock, io::Random& random, AuthSettings settings, std::string_view secret = {});
 
-  // Replaces everything at once; remembered passwords are forgotten.
+  // Replaces all settings atomically and clears the password cache.
   void replace(AuthSettings settings);
 
   io::Task<Result<Access>> authenticate(Credentials credentials) override;
@@ -61,48 +62,48 @@ class BasicAuthenticator final : public Authenticator {
   std::string challenge() const override;
   bool wants_token(const Credentials& refused) const override;
   Result<std::string> token(std::string_view login) const override;
-  bool may_read_metrics(const Identity& who) const override;
+  bool may_read_metrics(const Identity& caller) const override;
 
   std::uint64_t hashes_computed() const { return hashes_computed_; }
 
  private:
-  using Asker = io::Completion<Result<bool>>;
-  struct Current {
+  using Waiter = io::Completion<Result<bool>>;
+  // One version of the settings and its caches. The maps are keyed by cache_key_of().
+  struct State {
     AuthSettings settings;
     std::shared_ptr<const AccessPolicy> policy;
     Mutex mutex;
-    std::map<std::string, io::MonotonicTime> remembered;  // HMAC -> until when
-    std::map<std::string, std::vector<Asker>> checked;    // HMAC being checked now -> who waits for the outcome
+    std::map<std::string, io::MonotonicTime> verified HANSA_GUARDED_BY(mutex);   // Values are expiry times.
+    std::map<std::string, std::vector<Waiter>> pending HANSA_GUARDED_BY(mutex);  // Checks in progress.
   };
-  using CurrentPtr = std::shared_ptr<Current>;
+  using StatePtr = std::shared_ptr<State>;
 
-  CurrentPtr current() const;
-  io::Task<Result<Access>> check_password(CurrentPtr now, std::string field, std::string client);
+  StatePtr current() const;
+  io::Task<Result<Access>> check_password(StatePtr state, std::string field, std::string client);
   bool begin_check(const std::string& client);
   void end_check(const std::string& client);
-  // Whether the password is right; too_many.
-  io::Task<Result<bool>> verify(CurrentPtr now, UserPassword sent, std::string proof, std::string client);
-  enum class Part : std::uint8_t {
-    told,     // the outcome, or that there are too many
-    waits,    // for the hash that another request has begun
-    computes  // the hash
+  // Returns true if the password is correct. Fails with too_many or cancelled.
+  io::Task<Result<bool>> verify(StatePtr state, UserPassword sent, std::string cache_key, std::string client);
+  enum class Role : std::uint8_t {
+    done,      // The waiter has already been completed with a result or too_many.
+    waits,     // Another request is computing the hash.
+    computes,  // This request must compute the hash.
   };
-  Part join(Current& now, const std::string& proof, const std::string& client, const Asker& asker);
-  void compute(Current& now, const UserPassword& sent, const std::string& proof, const std::string& client);
-  Result<Access> without_password(const Current& now, const Credentials& credentials) const;
-  // Under Current::mutex.
-  bool remembers_locked(const Current& now, const std::string& proof) const;
-  void remember_locked(Current& now, const std::string& proof) const;
-  std::string proof_of(const UserPassword& sent) const;
+  Role join(State& state, const std::string& cache_key, const std::string& client, const Waiter& waiter);
+  void compute(State& state, const UserPassword& sent, const std::string& cache_key, const std::string& client);
+  Result<Access> without_password(const State& state, const Credentials& credentials) const;
+  bool is_cached(const State& state, const std::string& cache_key) const HANSA_REQUIRES(state.mutex);
+  void add_to_cache(State& state, const std::string& cache_key) const HANSA_REQUIRES(state.mutex);
+  std::string cache_key_of(const UserPassword& sent) const;
 
   io::Clock& clock_;
   io::Random& random_;
-  std::string key_;        // of the HMAC
-  std::string token_key_;  // of the tokens
+  std::string key_;        // The HMAC key for cache_key_of().
+  std::string token_key_;  // The encryption key for tokens.
   mutable Mutex mutex_;
-  CurrentPtr current_;
-  std::size_t checks_ = 0;                            // under mutex_
-  PerClientQuota checks_of_one_{max_password_checks_of_one};  // under mutex_
+  StatePtr current_ HANSA_GUARDED_BY(mutex_);
+  std::size_t checks_ HANSA_GUARDED_BY(mutex_) = 0;
+  PerClientQuota checks_per_client_ HANSA_GUARDED_BY(mutex_){max_password_checks_per_client};
   std::atomic<std::uint64_t> hashes_computed_ = 0;
 };
 

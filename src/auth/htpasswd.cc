@@ -21,11 +21,11 @@ bool is_supported(std::string_view hash) {
   return false;
 }
 
-// A hash that no password has, with bcrypt's usual cost: for files without users.
-constexpr const char* nobody = "$2b$10$abcdefghijklmnopqrstuu5s6lLRlo2dcx/xUxZZZZZZZZZZZZZZ.";
+// A hash with bcrypt's usual cost that matches no password. It is used when the file has no users.
+constexpr const char* decoy_hash = "$2b$10$abcdefghijklmnopqrstuu5s6lLRlo2dcx/xUxZZZZZZZZZZZZZZ.";
 
-bool same(const std::string& hash, const std::string& password) {
-  // About 32 KiB: too large for a coroutine's or a pool thread's stack to be taken lightly.
+bool matches_hash(const std::string& hash, const std::string& password) {
+  // crypt_data is about 32 KiB, so keep it off the stack.
   auto data = std::make_unique<crypt_data>();
   const char* computed = crypt_r(password.c_str(), hash.c_str(), data.get());
   const std::string_view text = computed == nullptr ? std::string_view() : std::string_view(computed);
@@ -49,40 +49,40 @@ Htpasswd Htpasswd::parse(std::string_view text) {
     if (colon == std::string_view::npos) continue;
     const std::string_view user = line.substr(0, colon);
     std::string_view hash = line.substr(colon + 1);
-    // People write comments behind it; other characters are there to lock somebody out.
+    // A separator after the hash starts a comment. Any other trailing text is a deliberate lockout.
     const bool comment = hash.size() > bcrypt_length && std::string_view(": \t").contains(hash[bcrypt_length]);
     if (hash.starts_with("$2") && comment) hash = hash.substr(0, bcrypt_length);
     const std::string where = "line " + std::to_string(number) + ": ";
     if (user.empty() || user.size() > max_user) {
-      file.warnings_.push_back(where + "the user's name is empty or too long; left out");
+      file.warnings_.push_back(where + "skipped because the user name is empty or too long");
     } else if (!is_utf8(user)) {
-      file.warnings_.push_back(where + "the user's name is not UTF-8; left out (write the file in UTF-8)");
+      file.warnings_.push_back(where + "skipped because the user name is not UTF-8; write the file in UTF-8");
     } else if (!is_supported(hash)) {
-      file.hashes_.erase(std::string(user));  // the last line counts: "!" locks somebody out
+      file.hashes_.erase(std::string(user));  // The last line wins, so a hash of "!" locks the user out.
       file.warnings_.push_back(where + "the password of \"" + std::string(user) +
-                               "\" is not hashed by bcrypt or SHA-crypt; left out (use htpasswd -B)");
+                               "\" is not hashed by bcrypt or SHA-crypt, so the user was skipped; use htpasswd -B");
     } else {
       file.hashes_.insert_or_assign(std::string(user), std::string(hash));
     }
   }
-  if (file.hashes_.empty()) file.warnings_.emplace_back("no user at all: nobody can log in");
+  if (file.hashes_.empty()) file.warnings_.emplace_back("the file has no valid users, so all logins will fail");
   return file;
 }
 
 bool Htpasswd::verify(const std::string& user, const std::string& password, std::uint64_t salt) const {
-  // crypt() stops at NUL, so a password with one would equal its beginning.
+  // crypt() stops at NUL, so a password that contains one would match its own prefix.
   const bool usable = password.size() <= max_password && password.find('\0') == std::string::npos;
   const auto found = hashes_.find(user);
   const bool known = found != hashes_.end();
-  std::string hash = nobody;
+  std::string hash = decoy_hash;
   if (known) {
     hash = found->second;
   } else if (!hashes_.empty()) {
     hash = std::next(hashes_.begin(), static_cast<std::ptrdiff_t>(salt % hashes_.size()))->second;
   }
-  // Also what is not usable costs a known user the own hash: another one's time would tell that the name is known.
-  const bool right = same(hash, password.substr(0, max_password));
-  return known && usable && right;
+  // Hash even an unusable password with the user's own hash. Different timing would reveal that the user exists.
+  const bool correct = matches_hash(hash, password.substr(0, max_password));
+  return known && usable && correct;
 }
 
 }  // namespace hansa::auth

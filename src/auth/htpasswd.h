@@ -1,8 +1,8 @@
-// Htpasswd: users and password hashes as Apache's htpasswd writes them: one "user:hash" per line.
+// Parses an Apache htpasswd file, which has one "user:hash" per line.
 //
-// Hashes: bcrypt ($2a$, $2b$, $2y$) and SHA-crypt ($5$, $6$, with rounds). Others (MD5, SHA-1, plain text) are not
-// secure and are left out with a warning, and so are names that are not UTF-8. The first ':' divides; lines without one
-// are ignored; the last line of a user counts.
+// Supported hashes are bcrypt ($2a$, $2b$, $2y$) and SHA-crypt ($5$, $6$, with optional rounds). Lines with an insecure
+// hash (MD5, SHA-1, plain text) or a name that is not UTF-8 are skipped with a warning. The first ':' ends the name,
+// and lines without one are ignored. If a user has several lines, the last one wins.
 #pragma once
 
 #include <map>
@@ -12,17 +12,18 @@
 
 namespace hansa::auth {
 
-inline constexpr std::size_t max_password = 512;  // bytes; what crypt(3) takes
-inline constexpr std::size_t max_user = 256;      // bytes
+inline constexpr std::size_t max_password = 512;  // In bytes. This is the limit of crypt(3).
+inline constexpr std::size_t max_user = 256;      // In bytes.
 
-// Immutable; thread-safe.
+// Immutable and thread-safe.
 class Htpasswd {
  public:
-  // Never fails; `warnings` tells what was left out, without any hash.
+  // Never fails. warnings() describes skipped lines without revealing any hash.
   static Htpasswd parse(std::string_view text);
 
-  // Is it this user's password? Slow on purpose (tens of milliseconds): call it on Pool::auth. An unknown user costs
-  // as much as a known one: `salt`, the same for the same name, chooses whose hash is computed, in vain.
+  // Returns true if `password` is correct for `user`. Takes tens of milliseconds, so call it on Pool::auth. For an
+  // unknown user it computes another user's hash, so that timing does not reveal which names exist. `salt` selects that
+  // user and must be the same for the same name.
   bool verify(const std::string& user, const std::string& password, std::uint64_t salt) const;
 
   std::size_t size() const { return hashes_.size(); }

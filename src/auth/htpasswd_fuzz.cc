@@ -1,4 +1,4 @@
-// Password files and Authorization fields of any content are parsed without harm.
+// Checks that arbitrary password files and Authorization fields are parsed without a crash.
 #include <cstdint>
 
 #include "auth/basic.h"

@@ -14,20 +14,20 @@ bool lists(const std::vector<std::string>& names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
 }
 
-bool names(const Grant& grant, const Identity& who) {
-  if (lists(grant.users, who.user)) return true;
-  return std::ranges::any_of(who.groups, [&grant](const std::string& group) {
+bool applies_to(const Grant& grant, const Identity& caller) {
+  if (lists(grant.users, caller.user)) return true;
+  return std::ranges::any_of(caller.groups, [&grant](const std::string& group) {
     return std::ranges::any_of(grant.groups, [&group](const std::string& other) { return same_group(group, other); });
   });
 }
 
-bool decide(const RepositoryPolicy& policy, const Identity& who, Action action) {
-  const auto grants = [&](const Grant& grant) { return grant.actions.has(action) && names(grant, who); };
+bool decide(const RepositoryPolicy& policy, const Identity& caller, Action action) {
+  const auto grants = [&](const Grant& grant) { return grant.actions.has(action) && applies_to(grant, caller); };
   if (std::ranges::any_of(policy.policies, grants)) return true;
-  return who.anonymous() ? policy.anonymous_actions.has(action) : policy.default_actions.has(action);
+  return caller.anonymous() ? policy.anonymous_actions.has(action) : policy.default_actions.has(action);
 }
 
-class Everything final : public AccessPolicy {
+class AllowAllPolicy final : public AccessPolicy {
  public:
   bool allows(const Identity&, Action, const oci::RepositoryName&) const override { return true; }
   bool is_admin(const Identity&) const override { return true; }
@@ -53,7 +53,7 @@ std::optional<Action> parse_action(std::string_view text) {
 }
 
 std::shared_ptr<const AccessPolicy> allow_everything() {
-  return std::make_shared<Everything>();
+  return std::make_shared<AllowAllPolicy>();
 }
 
 Result<std::shared_ptr<const ConfiguredPolicy>> ConfiguredPolicy::make(PolicyOptions options) {
@@ -70,14 +70,15 @@ Result<std::shared_ptr<const ConfiguredPolicy>> ConfiguredPolicy::make(PolicyOpt
   return policy;
 }
 
-bool ConfiguredPolicy::allows(const Identity& who, Action action, const oci::RepositoryName& where) const {
-  const auto entry = std::ranges::find_if(entries_, [&where](const Entry& e) { return e.glob.matches(where.text()); });
-  if (entry != entries_.end() && decide(entry->policy, who, action)) return true;
-  return options_.admin.actions.has(action) && names(options_.admin, who);
+bool ConfiguredPolicy::allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const {
+  const auto entry =
+      std::ranges::find_if(entries_, [&repository](const Entry& e) { return e.glob.matches(repository.text()); });
+  if (entry != entries_.end() && decide(entry->policy, caller, action)) return true;
+  return options_.admin.actions.has(action) && applies_to(options_.admin, caller);
 }
 
-bool ConfiguredPolicy::is_admin(const Identity& who) const {
-  return names(options_.admin, who);
+bool ConfiguredPolicy::is_admin(const Identity& caller) const {
+  return applies_to(options_.admin, caller);
 }
 
 std::vector<std::string> ConfiguredPolicy::groups_of(const std::string& user) const {
@@ -99,13 +100,13 @@ bool ConfiguredPolicy::only_anonymous() const {
   return !named && !admins && options_.metrics_users.empty();
 }
 
-bool ConfiguredPolicy::may_read_metrics(const Identity& who) const {
-  return who.anonymous() ? options_.metrics_anonymous : lists(options_.metrics_users, who.user);
+bool ConfiguredPolicy::may_read_metrics(const Identity& caller) const {
+  return caller.anonymous() ? options_.metrics_anonymous : lists(options_.metrics_users, caller.user);
 }
 
 namespace {
 
-// Lengths keep neighbours from being shifted into each other.
+// The length prefix makes the concatenation unambiguous.
 void add(std::string& out, std::string_view text) {
   out += std::to_string(text.size()) + ":" + std::string(text);
 }

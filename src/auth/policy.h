@@ -1,9 +1,11 @@
-// The access policy of a configuration: zot's http.accessControl, decided purely.
+// The access policy defined by zot's http.accessControl configuration.
 //
-// Of all patterns that match a repository the longest text alone counts (equally long ones: the smaller in byte order).
-// Inside it the first grant wins: the user, one of the user's groups, defaultPolicy for every known user,
-// anonymousPolicy for callers without a name. What is still denied is granted to admins, for adminPolicy's actions.
-// A known user does not inherit anonymousPolicy; a policy that lists the user "" names the anonymous caller.
+// Only the longest pattern that matches a repository applies. Ties go to the pattern that sorts first. That pattern
+// allows an action if it grants it to the user or one of the user's groups, through defaultPolicy for authenticated
+// users, or through anonymousPolicy for anonymous callers. In addition, admins may always perform adminPolicy's
+// actions.
+//
+// Authenticated users do not inherit anonymousPolicy. A grant to the user "" applies to anonymous callers.
 #pragma once
 
 #include <map>
@@ -18,7 +20,7 @@
 
 namespace hansa::auth {
 
-// read, create, update or delete; nullopt: none of them.
+// Parses "read", "create", "update" or "delete". Returns nullopt for anything else.
 std::optional<Action> parse_action(std::string_view text);
 
 struct ActionSet {
@@ -28,7 +30,7 @@ struct ActionSet {
   bool empty() const { return bits == 0; }
 };
 
-// Who may do what; groups compare without case, since zot's loader lower-cases the names of groups.
+// Grants actions to users and groups. Group names are case-insensitive, because zot converts them to lower case.
 struct Grant {
   std::vector<std::string> users;
   std::vector<std::string> groups;
@@ -45,29 +47,29 @@ struct RepositoryPolicy {
 struct PolicyOptions {
   std::vector<RepositoryPolicy> repositories;
   Grant admin;
-  std::map<std::string, std::vector<std::string>> groups;  // name -> users
+  std::map<std::string, std::vector<std::string>> groups;  // Maps a group name to its users.
   std::vector<std::string> metrics_users;
   bool metrics_anonymous = false;
 };
 
-// Immutable; thread-safe.
+// Immutable and thread-safe.
 class ConfiguredPolicy final : public AccessPolicy {
  public:
-  // invalid(config): a pattern is wrong.
+  // Fails with invalid(config) if a pattern is malformed.
   static Result<std::shared_ptr<const ConfiguredPolicy>> make(PolicyOptions options);
 
-  bool allows(const Identity& who, Action action, const oci::RepositoryName& where) const override;
-  bool is_admin(const Identity& who) const override;
+  bool allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const override;
+  bool is_admin(const Identity& caller) const override;
 
-  std::vector<std::string> groups_of(const std::string& user) const;  // in byte order
-  // Some repository is open to callers without a name.
+  std::vector<std::string> groups_of(const std::string& user) const;  // Sorted by name.
+  // Returns true if any pattern has an anonymousPolicy.
   bool admits_anonymous() const;
-  // Every right is given to callers without a name: then no method of authentication is needed.
+  // Returns true if all rights are anonymous, so that no authentication method is needed.
   bool only_anonymous() const;
-  bool may_read_metrics(const Identity& who) const;
+  bool may_read_metrics(const Identity& caller) const;
   bool has_metrics_readers() const { return options_.metrics_anonymous || !options_.metrics_users.empty(); }
   bool metrics_anonymous() const { return options_.metrics_anonymous; }
-  // The same text for policies that say the same in the same order of grants: for comparing the members of a cluster.
+  // Returns a canonical encoding, used to compare the policies of cluster members. The order of grants is significant.
   std::string canonical() const;
 
  private:
@@ -78,7 +80,7 @@ class ConfiguredPolicy final : public AccessPolicy {
   explicit ConfiguredPolicy(PolicyOptions options) : options_(std::move(options)) {}
 
   PolicyOptions options_;
-  std::vector<Entry> entries_;  // the longest pattern first
+  std::vector<Entry> entries_;  // Longest pattern first.
 };
 
 }  // namespace hansa::auth

@@ -26,7 +26,7 @@ std::shared_ptr<const ConfiguredPolicy> example() {
        .policies = {{.users = {""}, .groups = {}, .actions = actions({Action::create})}},
        .default_actions = actions({Action::remove}),
        .anonymous_actions = actions({Action::read})},
-      // Equally long as the next one: the smaller text counts.
+      // As long as the next pattern, so the one that sorts first applies.
       {.pattern = "tie/a*", .policies = {}, .default_actions = actions({Action::read}), .anonymous_actions = {}},
       {.pattern = "tie/?b", .policies = {}, .default_actions = actions({Action::create}), .anonymous_actions = {}},
   };
@@ -38,12 +38,12 @@ std::shared_ptr<const ConfiguredPolicy> example() {
   return *policy;
 }
 
-TEST(Policy, table_of_decisions) {
+TEST(Policy, DecisionTable) {
   const auto policy = example();
   struct Case {
     const char* user;
     const char* repository;
-    const char* allowed;  // of r, c, u, d
+    const char* allowed;  // A subset of "rcud".
   };
   const Case cases[] = {
       {"", "lib/app", "r"},        // anonymousPolicy
@@ -52,7 +52,7 @@ TEST(Policy, table_of_decisions) {
       {"root", "lib/app", "rd"},   // default and admin
       {"olga", "team/app", "rd"},  // an admin by group
       {"dora", "team/app", "ru"},  // a group, whatever the case of its name
-      {"ci", "team/app", "ru"},    // the longest pattern alone counts: "**" would have given create
+      {"ci", "team/app", "ru"},    // Only the longest pattern applies. "**" would have allowed create.
       {"anna", "team/app", ""},    // nothing falls through to the shorter pattern
       {"", "team", ""},            // "team/**" also covers "team"
       {"", "team/open", "rc"},     // a policy may name the anonymous caller
@@ -72,7 +72,7 @@ TEST(Policy, table_of_decisions) {
   }
 }
 
-TEST(Policy, admins_and_metrics_readers_are_those_named) {
+TEST(Policy, OnlyListedUsersAreAdminsOrMetricsReaders) {
   const auto policy = example();
   EXPECT_TRUE(policy->is_admin({.user = "root", .groups = {}}));
   EXPECT_TRUE(policy->is_admin({.user = "olga", .groups = {"ops"}}));
@@ -83,7 +83,7 @@ TEST(Policy, admins_and_metrics_readers_are_those_named) {
   EXPECT_FALSE(policy->may_read_metrics({}));
 }
 
-TEST(Policy, knows_whether_it_needs_a_method_of_authentication) {
+TEST(Policy, DetectsWhetherAuthenticationIsNeeded) {
   EXPECT_FALSE(example()->only_anonymous());
   EXPECT_TRUE(example()->admits_anonymous());
   PolicyOptions open;
@@ -92,7 +92,7 @@ TEST(Policy, knows_whether_it_needs_a_method_of_authentication) {
   EXPECT_TRUE((*ConfiguredPolicy::make(open))->only_anonymous());
 }
 
-TEST(Policy, its_text_is_the_same_for_the_same_rules_and_another_for_others) {
+TEST(Policy, CanonicalFormDistinguishesPolicies) {
   const std::string text = example()->canonical();
   EXPECT_EQ(example()->canonical(), text);
   const auto with = [](std::vector<std::string> users, ActionSet right) {
@@ -108,13 +108,13 @@ TEST(Policy, its_text_is_the_same_for_the_same_rules_and_another_for_others) {
   EXPECT_NE(one, with({"ab", "c"}, actions({Action::update})));
 }
 
-TEST(Policy, a_wrong_pattern_is_refused_when_the_policy_is_made) {
+TEST(Policy, RejectsMalformedPattern) {
   PolicyOptions options;
   options.repositories = {{.pattern = "[", .policies = {}, .default_actions = {}, .anonymous_actions = {}}};
   EXPECT_FALSE(ConfiguredPolicy::make(options));
 }
 
-TEST(Policy, without_access_control_everyone_may_do_everything) {
+TEST(Policy, AllowsEverythingWithoutAccessControl) {
   const auto policy = allow_everything();
   EXPECT_TRUE(policy->allows({}, Action::remove, *oci::RepositoryName::parse("a")));
   EXPECT_TRUE(policy->is_admin({}));

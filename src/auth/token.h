@@ -1,9 +1,9 @@
-// Tokens of the Bearer scheme, for docker: it sends its password only to a registry whose /v2/ refused it, and reads
-// without a login from such a one only if that asks for tokens (the token specification of the distribution project).
+// Bearer tokens, as in the token specification of the distribution project. They exist for docker, which sends a
+// password only if /v2/ returns 401, and then pulls anonymously only if the registry offers tokens.
 //
-// A token is the Authorization field that fetched it, sealed together with its end by AES-256-GCM. So whatever ends a
-// password ends its tokens, and members of a cluster share the key but need not share one password file.
-// Thread-safe functions; the wall clock decides only how long a token works.
+// A token contains the Authorization field that requested it and an expiry time, encrypted with AES-256-GCM. Changing
+// or removing a password therefore invalidates its tokens. Cluster members share the key but need not have identical
+// password files. The wall clock affects only the expiry. All functions are thread-safe.
 #pragma once
 
 #include <string>
@@ -15,15 +15,15 @@
 
 namespace hansa::auth {
 
-inline constexpr std::size_t token_key_size = 32;                    // bytes
-inline constexpr io::Duration token_life = std::chrono::minutes(5);  // as clients are told; they fetch the next by it
-// After that: requests may be on their way, and clocks of members differ.
+inline constexpr std::size_t token_key_size = 32;                        // In bytes.
+inline constexpr io::Duration token_lifetime = std::chrono::minutes(5);  // The lifetime reported to clients.
+// Extra validity that allows for requests in transit and clock skew between nodes.
 inline constexpr io::Duration token_leeway = std::chrono::minutes(5);
 
-// `login`: an Authorization field that was accepted; empty: none was needed. The token is base64.
+// Returns a base64 token for `login`, which is an accepted Authorization field or empty for anonymous access.
 std::string seal_login(std::string_view key, std::string_view login, io::WallTime now, io::Random& random);
 
-// The login again. unauthenticated: the token was not sealed with this key, or is over.
+// Returns the login in `token`. Fails with unauthenticated if the token has expired or was not sealed with `key`.
 Result<std::string> open_login(std::string_view key, std::string_view token, io::WallTime now);
 
 }  // namespace hansa::auth

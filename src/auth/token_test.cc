@@ -7,7 +7,7 @@
 namespace hansa::auth {
 namespace {
 
-constexpr std::string_view login = "Basic of alice!";  // of a length at which every bit of the token's text counts
+constexpr std::string_view login = "Basic of alice!";  // This length leaves no unused bits in the base64 token.
 const std::string key(token_key_size, 'k');
 const io::WallTime now{std::chrono::sys_days(std::chrono::year(2026) / 11 / 25)};
 
@@ -21,14 +21,14 @@ std::string open(std::string_view token, io::WallTime when = now, const std::str
   return opened ? *opened : std::string(to_string(opened.error().code));
 }
 
-TEST(Token, holds_the_login_that_fetched_it_for_a_while) {
+TEST(Token, RoundTripsLoginUntilExpiry) {
   EXPECT_EQ(open(seal(login)), login);
   EXPECT_EQ(open(seal("")), "");
-  EXPECT_EQ(open(seal(login), now + token_life + token_leeway), login);
-  EXPECT_EQ(open(seal(login), now + token_life + token_leeway + std::chrono::seconds(1)), "unauthenticated");
+  EXPECT_EQ(open(seal(login), now + token_lifetime + token_leeway), login);
+  EXPECT_EQ(open(seal(login), now + token_lifetime + token_leeway + std::chrono::seconds(1)), "unauthenticated");
 }
 
-TEST(Token, is_worth_nothing_changed_cut_or_with_another_key) {
+TEST(Token, RejectsModifiedOrTruncatedTokenAndWrongKey) {
   const std::string good = seal(login);
   ASSERT_FALSE(good.ends_with('='));
   for (std::size_t i = 0; i < good.size(); ++i) {

@@ -21,7 +21,7 @@ bool is_utf8(std::string_view text) {
     if (first < 0x80) continue;
     const std::size_t more = first >= 0xF0 ? 3 : first >= 0xE0 ? 2 : 1;
     if (first < 0xC2 || first > 0xF4 || text.size() - at < more) return false;
-    // The second byte is bounded further: no longer forms than needed, no surrogates, nothing above U+10FFFF.
+    // A narrower range for the second byte excludes overlong forms, surrogates and values above U+10FFFF.
     unsigned low = first == 0xE0 ? 0xA0 : first == 0xF0 ? 0x90 : 0x80;
     unsigned high = first == 0xED ? 0x9F : first == 0xF4 ? 0x8F : 0xBF;
     for (std::size_t i = 0; i < more; ++i) {

@@ -1,4 +1,4 @@
-// Views of bytes and sizes.
+// Byte spans, size units and small text helpers.
 #pragma once
 
 #include <cstddef>
@@ -23,9 +23,10 @@ inline constexpr std::uint64_t KiB = 1024;
 inline constexpr std::uint64_t MiB = 1024 * KiB;
 inline constexpr std::uint64_t GiB = 1024 * MiB;
 
+// Returns `bytes` as lower-case hexadecimal.
 std::string hex_encode(ConstBytes bytes);
 
-// Whether all of it is UTF-8 as RFC 3629 has it; the JSON library throws on anything else.
+// Returns true if `text` is valid UTF-8 (RFC 3629). The JSON library throws on invalid UTF-8.
 bool is_utf8(std::string_view text);
 
 }  // namespace hansa

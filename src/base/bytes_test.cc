@@ -5,7 +5,7 @@
 namespace hansa {
 namespace {
 
-TEST(Utf8, IsWhatTheStandardSaysAndNothingMore) {
+TEST(Utf8, AcceptsOnlyWellFormedSequences) {
   for (const std::string_view good : {"", "alice", "m\xC3\xBCller", "\xE0\xA0\x80", "\xED\x9F\xBF", "\xEF\xBF\xBF",
                                       "\xF0\x90\x80\x80", "\xF4\x8F\xBF\xBF", "\x7F"}) {
     EXPECT_TRUE(is_utf8(good)) << hex_encode(as_bytes(good));

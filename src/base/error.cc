@@ -30,7 +30,7 @@ Error errno_error(int errno_value, std::string_view what, std::source_location w
     case EEXIST: code = ErrorCode::exists; break;
     case ECONNRESET:
     case EPIPE: code = ErrorCode::disconnected; break;
-    // The process lacks something for a moment; nothing is wrong with the file.
+    // The process is temporarily out of resources. The file itself is fine.
     case EMFILE:
     case ENFILE:
     case ENOMEM: code = ErrorCode::unavailable; break;

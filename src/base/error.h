@@ -1,12 +1,11 @@
-// Error: the one error type of the project. Operating errors travel as values (base/result.h); broken
-// invariants stop the process (base/assert.h); exceptions never cross a room.
+// The project's single error type. Operational errors are returned as values (base/result.h), and broken invariants
+// abort the process (base/assert.h). Exceptions never cross a module boundary.
 //
-// A cause and the thing it concerns are kept apart, so that one function of `api` can turn any error into
-// the distribution specification's code and status: (not_found, blob) is BLOB_UNKNOWN, (invalid, digest) is
-// DIGEST_INVALID, and so on.
+// An error has a code and a subject, so that one function in `api` can map any error to the code and status of the
+// distribution specification. For example, (not_found, blob) is BLOB_UNKNOWN and (invalid, digest) is DIGEST_INVALID.
 //
-// `message` is for operators and is also shown to clients: it says what is wrong, where, and what to do, and
-// never contains a secret.
+// The message is shown to operators and to clients. It states what is wrong, where, and what to do. It must not contain
+// a secret.
 #pragma once
 
 #include <cstdint>
@@ -17,40 +16,40 @@
 namespace hansa {
 
 enum class ErrorCode : std::uint8_t {
-  invalid,            // the input breaks a rule; the same input will always be refused
-  not_found,          // it does not exist (decided by metadata, never by a missing file)
-  exists,             // it exists already and must not
-  conflict,           // lost a race; planning anew may succeed
-  precondition,       // If-Match or a like condition does not hold
-  referenced,         // it is still needed by something else and cannot be deleted
-  missing_reference,  // what the input refers to does not exist
-  range,              // offset or range outside what is allowed
-  too_large,          // over a named size limit
-  too_many,           // over a named count, rate or concurrency limit: slow down, retry later
-  out_of_space,       // the disk or the store is full
-  corrupt,            // stored bytes are not what they should be
-  unauthenticated,    // no or wrong credentials
-  denied,             // known caller, not allowed
-  unsupported,        // not built, or not accepted here
-  unavailable,        // cannot be done now; retry later
-  timeout,            // a deadline passed
-  cancelled,          // the surrounding scope was cancelled; nobody retries or swallows this
-  ambiguous,          // it happened once or not at all, and it cannot be known which
-  disconnected,       // the peer went away
-  io,                 // an I/O call failed
-  internal,           // a bug of ours
+  invalid,            // The input breaks a rule. A retry with the same input fails again.
+  not_found,          // The object does not exist according to the metadata. A missing file is no proof.
+  exists,             // The object already exists.
+  conflict,           // The operation lost a race. It may succeed if it is planned again.
+  precondition,       // If-Match or a similar condition failed.
+  referenced,         // The object cannot be deleted because another object references it.
+  missing_reference,  // The input references an object that does not exist.
+  range,              // An offset or range is out of bounds.
+  too_large,          // A size limit was exceeded.
+  too_many,           // A count, rate or concurrency limit was exceeded. Retry later.
+  out_of_space,       // The disk or the store is full.
+  corrupt,            // Stored data is damaged.
+  unauthenticated,    // Credentials are missing or wrong.
+  denied,             // The caller is authenticated but lacks permission.
+  unsupported,        // The feature is not implemented or not accepted here.
+  unavailable,        // The operation is temporarily impossible. Retry later.
+  timeout,            // A deadline passed.
+  cancelled,          // The enclosing scope was cancelled. Callers must propagate this and not retry.
+  ambiguous,          // The outcome is unknown. The operation took effect at most once.
+  disconnected,       // The remote side closed or lost the connection.
+  io,                 // An I/O call failed.
+  internal,           // A bug in Hansa.
 };
 
-// What an error concerns.
+// The kind of object that an error is about.
 enum class Subject : std::uint8_t {
   none,
   repository,
-  name,  // a repository name as text
+  name,  // The text of a repository name.
   manifest,
   tag,
   blob,
   upload,
-  digest,  // a digest as text
+  digest,  // The text of a digest.
   reference,
   media_type,
   request,
@@ -64,22 +63,23 @@ struct [[nodiscard]] Error {
   std::string message;
   std::source_location where;
 
-  // The same error with "context: " in front of its message. Use once per room boundary.
+  // Returns this error with "context: " prepended to its message. Call it at most once per module boundary.
   Error with_context(std::string_view context) &&;
 };
 
-// Makes an error that remembers the caller's place in the source.
+// Creates an error that records the caller's source location.
 Error make_error(ErrorCode code, Subject subject, std::string message,
                  std::source_location where = std::source_location::current());
 Error make_error(ErrorCode code, std::string message, std::source_location where = std::source_location::current());
 
-// Error from an errno value; ENOSPC and EDQUOT become out_of_space, ENOENT not_found, EEXIST exists, else io.
+// Converts an errno value. ENOSPC and EDQUOT map to out_of_space, ENOENT to not_found, EEXIST to exists, ECONNRESET and
+// EPIPE to disconnected, EMFILE, ENFILE and ENOMEM to unavailable, and all others to io.
 Error errno_error(int errno_value, std::string_view what, std::source_location where = std::source_location::current());
 
 std::string_view to_string(ErrorCode code);
 std::string_view to_string(Subject subject);
 
-// One line for logs: "not_found(blob): message [file:line]".
+// Formats an error for logs as "not_found(blob): message [file:line]".
 std::string describe(const Error& error);
 
 }  // namespace hansa

@@ -1,9 +1,11 @@
-// Logger: the logging facade. Nothing global: each Node owns one and hands out references.
+// The logging interface. There is no global logger. Each Node owns one and passes references to its components.
 //
-// A record is a level, a message that is the same text every time, and fields that vary. The sink (JSON lines
-// in zot's shape, or text on a terminal) is chosen in `server`. Thread-safe. Never log a secret.
+// A record has a level, a constant message and variable fields. The `server` module chooses the sink: JSON lines in
+// zot's format, or text on a terminal. Never log a secret.
 //
-//   log.info("blob committed", {{"repository", name.text()}, {"size", size}});
+//   log.info("committed blob", {{"repository", name.text()}, {"bytes", size}});
+//
+// Thread safety: all methods may be called from any thread.
 #pragma once
 
 #include <cstdint>
@@ -58,7 +60,7 @@ class Logger {
   }
 };
 
-// Swallows everything; for tests.
+// Discards all records. Used in tests.
 class NullLogger final : public Logger {
  public:
   bool enabled(LogLevel) const override { return false; }

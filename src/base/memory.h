@@ -1,4 +1,4 @@
-// Memory that the kernel or a disk copies to and from. Not filled: what is never written takes no memory.
+// Aligned buffers for I/O. They are not initialized, so pages that are never written use no physical memory.
 #pragma once
 
 #include <cstddef>
@@ -7,10 +7,10 @@
 
 namespace hansa {
 
-// malloc puts large blocks 16 bytes behind a multiple of it, and copies to there take up to six times as long on some
-// processors (docs/internals/one-node.md).
+// Cache-line alignment. malloc returns large blocks 16 bytes past such a boundary, and copies to those addresses take
+// up to six times as long on some processors (docs/design/performance.md).
 inline constexpr std::size_t copy_alignment = 64;
-// What direct I/O asks of addresses, offsets and lengths: a disk's largest usual block.
+// The alignment that direct I/O requires of addresses, offsets and lengths. It is the largest common disk block size.
 inline constexpr std::size_t direct_alignment = 4096;
 
 template <std::size_t alignment>

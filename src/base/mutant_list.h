@@ -41,7 +41,7 @@ HANSA_MUTANT(lost_event_undetected, "sim --cluster", 1000,
              "from a view forever.")
 HANSA_MUTANT(rollback_undetected, "sim --oracle", 1000,
              "P1, P3 (H2): The views do not detect that the metadata store was rolled back to an earlier state.")
-HANSA_MUTANT(wiped_voter_stays, "voters_test --gtest_filter=VoterPlan.*", 1000,
+HANSA_MUTANT(wiped_voter_stays, "managed_etcd_test --gtest_filter=VoterPlan.*", 1000,
              "P1 (H3): A voter of a managed etcd that lost its data stays a member and votes without the entries it "
              "had acknowledged.")
 HANSA_MUTANT(restored_disk_trusted, "sim_test --gtest_filter=SimClusterTest.*", 1000,
@@ -89,12 +89,12 @@ HANSA_MUTANT(drained_too_early, "sim --cluster", 1000,
 HANSA_MUTANT(push_guard_not_compared, "sim", 1000,
              "P2, P7 (H5): A delete does not compare the push guard (in/), so it removes content that a concurrently "
              "pushed manifest references.")
-HANSA_MUTANT(unbounded_staleness, "registry_test --gtest_filter=ClusterOutage.*", 1000,
+HANSA_MUTANT(unbounded_staleness, "inprocess_test --gtest_filter=ClusterOutage.*", 1000,
              "P6 (H10): A member that cannot reach the metadata store answers from its view regardless of how old "
              "the view is.")
 HANSA_MUTANT(full_store_rejects_deletes, "meta_etcd_test --gtest_filter=EtcdStoreTest.*", 1000,
              "P11 (H15): Deletes are also rejected when etcd is near its quota, so nothing can free space.")
-HANSA_MUTANT(retention_by_wall_clock, "upkeep_test --gtest_filter=Expire.*", 1000,
+HANSA_MUTANT(retention_by_wall_clock, "maintenance_test --gtest_filter=Expire.*", 1000,
              "P10 (H17): Retention takes the age of a tag from the wall clock, so a clock jump expires everything.")
 HANSA_MUTANT(referrers_without_barrier, "sim --oracle", 1000,
              "P3 (H2): A referrers listing does not pass a barrier, so it misses a referrer that was just pushed "

@@ -1,8 +1,7 @@
-// Shares: what each holder has of something that all of them share, and how much one of them may have, so that nobody
-// can take all of it, nor can a few together.
+// Tracks how much of a shared resource each client uses, and prevents one client or a few clients from exhausting it.
+// Only clients with nonzero usage are stored, so memory is bounded by the size of the resource.
 //
-// Not thread-safe: it lives under the lock of what it counts. It remembers only those who have something now, so its
-// memory is bounded by what there is to share.
+// Thread safety: none. Use the lock that protects the resource.
 #pragma once
 
 #include <cstddef>
@@ -13,41 +12,43 @@
 
 namespace hansa {
 
-// What one holder may have of `total` where nobody has said otherwise: as much as leaves the others a quarter. Behind
-// one address there may be a whole farm of build machines, so it is not less.
-constexpr std::size_t share_of_one(std::size_t total) {
-  const std::size_t share = total - total / 4;
-  return share < 1 ? 1 : share;
+// Returns the default limit for one client, which is three quarters of `total` and at least 1. The limit is generous
+// because a whole build farm may share one address.
+constexpr std::size_t default_client_quota(std::size_t total) {
+  const std::size_t quota = total - total / 4;
+  return quota < 1 ? 1 : quota;
 }
 
-// An empty holder is nobody known: neither counted nor limited.
+// An empty client name means that the client is unknown. Its usage is neither counted nor limited.
 class PerClientQuota {
  public:
-  // `most`: of one holder; 0: no limit, and nothing is counted. `total`: of all together; of what the others leave of
-  // it, one may have its share (share_of_one), so that whoever comes next finds something; all of it, where `most` is
-  // more than the usual share. 0: that is not looked at.
-  explicit PerClientQuota(std::size_t most, std::size_t total = 0) : most_(most), total_(total) {}
+  // `limit` is the maximum for one client. If it is 0, nothing is counted or limited.
+  //
+  // `total` is the size of the resource, or 0 to enforce only `limit`. A client may use default_client_quota() of what
+  // the other clients leave free, so that some remains for a new client. If `limit` exceeds
+  // default_client_quota(total), a client may use all that is free.
+  explicit PerClientQuota(std::size_t limit, std::size_t total = 0) : limit_(limit), total_(total) {}
 
-  // So many more; false: the holder would have more than one may have, and nothing changed.
-  [[nodiscard]] bool take(std::string_view holder, std::size_t count = 1);
-  // So many more, also beyond the limit: of what is there already and is not taken away again.
-  void add(std::string_view holder, std::size_t count = 1);
-  // REQUIRES: taken or added before.
-  void give_back(std::string_view holder, std::size_t count = 1);
+  // Acquires `count` units. Returns false and changes nothing if the client would exceed its quota.
+  [[nodiscard]] bool take(std::string_view client, std::size_t count = 1);
+  // Records `count` units even if they exceed the quota. Use it for existing usage that cannot be revoked.
+  void add(std::string_view client, std::size_t count = 1);
+  // Releases `count` units. REQUIRES: the client acquired them with take() or add().
+  void release(std::string_view client, std::size_t count = 1);
 
-  std::size_t most() const { return most_; }
-  std::size_t held_by(std::string_view holder) const;
-  std::size_t holders() const { return held_.size(); }
+  std::size_t limit() const { return limit_; }
+  std::size_t usage(std::string_view client) const;
+  std::size_t client_count() const { return held_.size(); }
 
  private:
-  bool counts(std::string_view holder) const { return most_ != 0 && !holder.empty(); }
+  bool is_tracked(std::string_view client) const { return limit_ != 0 && !client.empty(); }
 
-  std::size_t may_have(std::size_t held) const;  // of one who has that much
+  std::size_t quota_for(std::size_t held) const;  // Returns the current quota of a client that uses `held` units.
 
-  std::size_t most_;
+  std::size_t limit_;
   std::size_t total_;
-  std::size_t taken_ = 0;                                 // by all
-  std::map<std::string, std::size_t, std::less<>> held_;  // never 0
+  std::size_t taken_ = 0;                                 // Sum over all clients.
+  std::map<std::string, std::size_t, std::less<>> held_;  // Usage by client. Values are never 0.
 };
 
 }  // namespace hansa

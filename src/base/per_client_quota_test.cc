@@ -5,106 +5,106 @@
 namespace hansa {
 namespace {
 
-TEST(PerClientQuota, OneHolderGetsItsShareAndOthersGetTheirs) {
-  PerClientQuota shares(2);
-  EXPECT_TRUE(shares.take("a"));
-  EXPECT_TRUE(shares.take("a"));
-  EXPECT_FALSE(shares.take("a"));
-  EXPECT_EQ(shares.held_by("a"), 2U);
-  EXPECT_TRUE(shares.take("b"));
-  shares.give_back("a");
-  EXPECT_TRUE(shares.take("a"));
-  EXPECT_FALSE(shares.take("a"));
+TEST(PerClientQuota, LimitsEachClientSeparately) {
+  PerClientQuota quota(2);
+  EXPECT_TRUE(quota.take("a"));
+  EXPECT_TRUE(quota.take("a"));
+  EXPECT_FALSE(quota.take("a"));
+  EXPECT_EQ(quota.usage("a"), 2U);
+  EXPECT_TRUE(quota.take("b"));
+  quota.release("a");
+  EXPECT_TRUE(quota.take("a"));
+  EXPECT_FALSE(quota.take("a"));
 }
 
-TEST(PerClientQuota, SeveralAreTakenAndGivenBackAtOnceOrNotAtAll) {
-  PerClientQuota shares(10);
-  EXPECT_TRUE(shares.take("a", 7));
-  EXPECT_FALSE(shares.take("a", 4));
-  EXPECT_EQ(shares.held_by("a"), 7U);
-  EXPECT_TRUE(shares.take("a", 3));
-  EXPECT_FALSE(shares.take("b", 11));
-  EXPECT_EQ(shares.holders(), 1U);
-  shares.give_back("a", 9);
-  EXPECT_EQ(shares.held_by("a"), 1U);
-  shares.give_back("a", 1);
-  EXPECT_EQ(shares.holders(), 0U);
+TEST(PerClientQuota, MultiUnitTakeIsAllOrNothing) {
+  PerClientQuota quota(10);
+  EXPECT_TRUE(quota.take("a", 7));
+  EXPECT_FALSE(quota.take("a", 4));
+  EXPECT_EQ(quota.usage("a"), 7U);
+  EXPECT_TRUE(quota.take("a", 3));
+  EXPECT_FALSE(quota.take("b", 11));
+  EXPECT_EQ(quota.client_count(), 1U);
+  quota.release("a", 9);
+  EXPECT_EQ(quota.usage("a"), 1U);
+  quota.release("a", 1);
+  EXPECT_EQ(quota.client_count(), 0U);
 }
 
-TEST(PerClientQuota, WhoHasNothingIsForgotten) {
-  PerClientQuota shares(1);
+TEST(PerClientQuota, ForgetsClientsWithoutUsage) {
+  PerClientQuota quota(1);
   for (int i = 0; i < 1000; ++i) {
-    const std::string holder = std::to_string(i);
-    EXPECT_TRUE(shares.take(holder));
-    EXPECT_FALSE(shares.take(holder));
-    shares.give_back(holder);
+    const std::string client = std::to_string(i);
+    EXPECT_TRUE(quota.take(client));
+    EXPECT_FALSE(quota.take(client));
+    quota.release(client);
   }
-  EXPECT_EQ(shares.holders(), 0U);
+  EXPECT_EQ(quota.client_count(), 0U);
 }
 
-TEST(PerClientQuota, WhatIsAddedCountsBeyondTheLimit) {
-  PerClientQuota shares(1);
-  shares.add("a");
-  shares.add("a");
-  EXPECT_EQ(shares.held_by("a"), 2U);
-  EXPECT_FALSE(shares.take("a"));
-  shares.give_back("a");
-  EXPECT_FALSE(shares.take("a"));
-  shares.give_back("a");
-  EXPECT_TRUE(shares.take("a"));
+TEST(PerClientQuota, AddMayExceedLimit) {
+  PerClientQuota quota(1);
+  quota.add("a");
+  quota.add("a");
+  EXPECT_EQ(quota.usage("a"), 2U);
+  EXPECT_FALSE(quota.take("a"));
+  quota.release("a");
+  EXPECT_FALSE(quota.take("a"));
+  quota.release("a");
+  EXPECT_TRUE(quota.take("a"));
 }
 
-TEST(PerClientQuota, AFewCannotTakeAllTogether) {
+TEST(PerClientQuota, FewClientsCannotExhaustTotal) {
   constexpr std::size_t total = 1000;
-  PerClientQuota shares(share_of_one(total), total);
+  PerClientQuota quota(default_client_quota(total), total);
   std::size_t taken = 0;
   for (const char* greedy : {"a", "b", "c", "d"}) {
-    while (shares.take(greedy)) ++taken;
+    while (quota.take(greedy)) ++taken;
   }
   EXPECT_EQ(taken, 997U);
-  EXPECT_TRUE(shares.take("somebody else"));
-  // What the others give back is for those who have less than their share of it.
-  shares.give_back("a", 700);
-  EXPECT_TRUE(shares.take("somebody else", 500));
+  EXPECT_TRUE(quota.take("newcomer"));
+  // Released units become available to clients that are below their quota.
+  quota.release("a", 700);
+  EXPECT_TRUE(quota.take("newcomer", 500));
 }
 
-TEST(PerClientQuota, WhoIsGivenMoreThanTheUsualShareMayHaveAll) {
-  PerClientQuota shares(1000, 1000);
-  EXPECT_TRUE(shares.take("a", 999));
-  EXPECT_TRUE(shares.take("b"));
-  EXPECT_FALSE(shares.take("a"));
+TEST(PerClientQuota, LimitAboveDefaultAllowsUsingEverything) {
+  PerClientQuota quota(1000, 1000);
+  EXPECT_TRUE(quota.take("a", 999));
+  EXPECT_TRUE(quota.take("b"));
+  EXPECT_FALSE(quota.take("a"));
 }
 
-TEST(PerClientQuota, TheLastOneIsForWhoeverHasNothing) {
-  PerClientQuota shares(3, 4);
-  EXPECT_TRUE(shares.take("a", 3));
-  EXPECT_TRUE(shares.take("b"));
-  EXPECT_FALSE(shares.take("b"));
-  EXPECT_FALSE(shares.take("c"));
-  shares.give_back("a");
-  EXPECT_TRUE(shares.take("c"));
+TEST(PerClientQuota, LastUnitGoesToClientWithoutUsage) {
+  PerClientQuota quota(3, 4);
+  EXPECT_TRUE(quota.take("a", 3));
+  EXPECT_TRUE(quota.take("b"));
+  EXPECT_FALSE(quota.take("b"));
+  EXPECT_FALSE(quota.take("c"));
+  quota.release("a");
+  EXPECT_TRUE(quota.take("c"));
 }
 
-TEST(PerClientQuota, ZeroIsNoLimitAndKeepsNothing) {
-  PerClientQuota shares(0);
-  for (int i = 0; i < 1000; ++i) EXPECT_TRUE(shares.take("a"));
-  EXPECT_EQ(shares.holders(), 0U);
-  shares.give_back("a");
+TEST(PerClientQuota, ZeroLimitDisablesTracking) {
+  PerClientQuota quota(0);
+  for (int i = 0; i < 1000; ++i) EXPECT_TRUE(quota.take("a"));
+  EXPECT_EQ(quota.client_count(), 0U);
+  quota.release("a");
 }
 
-TEST(PerClientQuota, NobodyKnownIsNotLimited) {
-  PerClientQuota shares(1);
-  EXPECT_TRUE(shares.take(""));
-  EXPECT_TRUE(shares.take(""));
-  shares.give_back("");
-  EXPECT_EQ(shares.holders(), 0U);
+TEST(PerClientQuota, UnknownClientIsNotLimited) {
+  PerClientQuota quota(1);
+  EXPECT_TRUE(quota.take(""));
+  EXPECT_TRUE(quota.take(""));
+  quota.release("");
+  EXPECT_EQ(quota.client_count(), 0U);
 }
 
-TEST(PerClientQuota, TheShareOfOneLeavesAQuarterToTheOthers) {
-  EXPECT_EQ(share_of_one(20'000), 15'000U);
-  EXPECT_EQ(share_of_one(4), 3U);
-  EXPECT_EQ(share_of_one(1), 1U);
-  EXPECT_EQ(share_of_one(0), 1U);
+TEST(PerClientQuota, DefaultQuotaIsThreeQuarters) {
+  EXPECT_EQ(default_client_quota(20'000), 15'000U);
+  EXPECT_EQ(default_client_quota(4), 3U);
+  EXPECT_EQ(default_client_quota(1), 1U);
+  EXPECT_EQ(default_client_quota(0), 1U);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Result<T>: a value or an Error; std::expected with [[nodiscard]].
+// Result<T> holds a value or an Error. It is std::expected with [[nodiscard]].
 //
 //   HANSA_TRY(auto size, file.size());        // returns the error from a plain function
 //   HANSA_CO_TRY(auto info, co_await stat());  // the same inside a coroutine

@@ -1,4 +1,4 @@
-// Strong<Tag, T>: a value with a meaning of its own, so that a NodeId is never taken for a DiskId.
+// Strong<Tag, T> wraps a T in a distinct type, so that, for example, a NodeId cannot be passed as a DiskId.
 #pragma once
 
 #include <compare>

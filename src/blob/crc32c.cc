@@ -10,7 +10,7 @@
 namespace hansa::blob {
 namespace {
 
-constexpr std::uint32_t polynomial = 0x82F63B78;  // Castagnoli, bits reversed
+constexpr std::uint32_t polynomial = 0x82F63B78;  // Castagnoli, bit-reversed.
 
 constexpr std::array<std::array<std::uint32_t, 256>, 8> make_tables() {
   std::array<std::array<std::uint32_t, 256>, 8> tables{};
@@ -28,8 +28,8 @@ constexpr std::array<std::array<std::uint32_t, 256>, 8> make_tables() {
 }
 constexpr auto tables = make_tables();
 
-// The effect of `length` zero bytes on a checksum is linear over GF(2): four tables, one per byte of the checksum.
-// It joins checksums of blocks that were computed side by side.
+// Combines checksums of blocks that were computed in parallel. Appending zero bytes is linear over GF(2), so its effect
+// can be tabulated with one table per checksum byte.
 using ShiftTable = std::array<std::array<std::uint32_t, 256>, 4>;
 
 constexpr std::uint32_t shift_by_zeros(std::uint32_t crc, std::size_t length) {
@@ -54,7 +54,7 @@ ShiftTable make_shift(std::size_t length) {
 }
 
 #if defined(__x86_64__)
-constexpr std::size_t block = 1024;  // bytes of each of the three streams
+constexpr std::size_t block = 1024;  // Bytes per stream and round.
 
 std::uint32_t apply(const ShiftTable& shift, std::uint32_t crc) {
   return shift[0][crc & 0xff] ^ shift[1][crc >> 8 & 0xff] ^ shift[2][crc >> 16 & 0xff] ^ shift[3][crc >> 24];
@@ -66,7 +66,7 @@ std::uint64_t word_at(const std::byte* from) {
   return word;
 }
 
-// Three streams side by side hide the instruction's latency of three cycles.
+// Interleaves three streams to hide the instruction's three-cycle latency.
 __attribute__((target("sse4.2"))) std::uint32_t crc32c_sse42(ConstBytes data, std::uint32_t so_far) {
   static const ShiftTable one_block = make_shift(block);
   static const ShiftTable two_blocks = make_shift(2 * block);

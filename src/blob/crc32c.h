@@ -1,4 +1,4 @@
-// CRC32C (Castagnoli, RFC 3720): the check of every 64 KiB chunk. Uses SSE4.2 where the processor has it.
+// CRC32C (Castagnoli, RFC 3720), the checksum of blob chunks. Uses SSE4.2 if the processor supports it.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +7,10 @@
 
 namespace hansa::blob {
 
-// The checksum of `before` followed by `data`, where `so_far` is the checksum of `before` (0: nothing yet).
+// Returns the checksum of `data`. To continue a checksum, pass the result for the preceding bytes as `so_far`.
 std::uint32_t crc32c(ConstBytes data, std::uint32_t so_far = 0);
 
-// The portable computation, for tests of the fast one.
+// The portable implementation, exposed so that tests can compare it with the hardware one.
 std::uint32_t crc32c_portable(ConstBytes data, std::uint32_t so_far = 0);
 
 }  // namespace hansa::blob

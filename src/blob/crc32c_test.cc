@@ -26,7 +26,7 @@ TEST(Crc32c, FastAndPortableAgreeOnEveryLengthAndStart) {
   }
 }
 
-TEST(Crc32c, PartsGiveTheSameAsTheWhole) {
+TEST(Crc32c, IncrementalChecksumMatchesWhole) {
   const std::string data(10'007, 'x');
   for (std::size_t cut = 0; cut <= data.size(); cut += 997) {
     const auto whole = as_bytes(data);

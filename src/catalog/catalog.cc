@@ -12,16 +12,17 @@ namespace {
 constexpr std::size_t operation_id_bytes = 12;
 
 Error ambiguous() {
-  return make_error(ErrorCode::ambiguous,
-                    "the metadata store did not say whether the change was made; look before repeating it");
+  return make_error(
+      ErrorCode::ambiguous,
+      "the metadata store did not confirm whether the change was applied; check the current state before retrying");
 }
 
-// Keys that no request deletes: one that was planned as absent and is absent now proves that the commit never happened,
-// and one that is there now stays for as long as a late proposal may live (H8).
+// Returns true for keys that no request deletes without a trace. If such a key was absent at planning time and still
+// is, the commit never happened. If it exists now, it will exist for as long as a delayed proposal can arrive (H8).
 bool absence_proves(KeyKind kind) {
   switch (kind) {
-    case KeyKind::repo:
-    case KeyKind::in:
+    case KeyKind::delete_guard:
+    case KeyKind::push_guard:
     case KeyKind::link:
     case KeyKind::manifest:
     case KeyKind::tick:
@@ -31,21 +32,21 @@ bool absence_proves(KeyKind kind) {
   }
 }
 
-// Whether the commit can never be carried out any more, however late it comes: one of its compares fails for good.
-// Revisions do not come back, but a tag may be created and deleted again.
-Result<bool> is_dead(Snapshot& now, const meta::Commit& commit) {
+// Returns true if one of the commit's compares has failed permanently, so that it cannot apply however late it arrives.
+// A revision never recurs, but a tag can be created and then deleted again.
+Result<bool> can_never_apply(Snapshot& now, const meta::Commit& commit) {
   for (const meta::Compare& compare : commit.compares) {
     HANSA_TRY(const auto record, now.get(compare.key));
-    Revision stands = 0;
-    if (record) stands = compare.field == meta::Compare::Field::mod ? record->mod : record->create;
-    if (stands == compare.equals) continue;
+    Revision current = 0;
+    if (record) current = compare.field == meta::Compare::Field::mod ? record->mod : record->create;
+    if (current == compare.equals) continue;
     if (compare.equals != 0 || absence_proves(split_key(compare.key).kind)) return true;
   }
   return false;
 }
 
 std::string tombstone_of(std::string_view manifest_key) {
-  std::string key("grave");
+  std::string key("grave");  // Stored name.
   key.append(manifest_key.substr(std::string_view("manifest").size()));
   return key;
 }
@@ -74,7 +75,7 @@ Result<std::unique_ptr<Catalog>> Catalog::open(meta::MetadataStore& store, Read 
 Result<void> Catalog::start() {
   HANSA_TRY(const Revision revision, learn_tick());
   const auto listener = [this](const meta::ChangeSet& changes) {
-    if (changes.more) tick_untold_ = true;
+    if (changes.more) tick_stale_ = true;
     for (const meta::Change& change : changes.changes) {
       if (change.now.key != keys::tick || change.deleted) continue;
       if (const auto tick = decoded_.tick(change.now.value)) {
@@ -90,14 +91,14 @@ Result<Revision> Catalog::learn_tick() {
   TickNumber known = newest_tick_.load(std::memory_order_acquire);
   HANSA_TRY(Snapshot now, snapshot());
   HANSA_TRY(const auto tick, now.tick());
-  // What the feed told meanwhile is newer than this snapshot.
+  // If the change feed has updated the tick in the meantime, its value is newer than this snapshot.
   if (tick) newest_tick_.compare_exchange_strong(known, tick->record.number, std::memory_order_acq_rel);
   return now.revision();
 }
 
 TickNumber Catalog::newest_tick() {
-  // While the view is not there the next call tries again.
-  if (tick_untold_.exchange(false) && !learn_tick()) tick_untold_ = true;
+  // If the view is unavailable, the next call tries again.
+  if (tick_stale_.exchange(false) && !learn_tick()) tick_stale_ = true;
   return newest_tick_.load(std::memory_order_acquire);
 }
 
@@ -106,7 +107,7 @@ Result<Snapshot> Catalog::snapshot() {
   return Snapshot(std::move(read), decoded_);
 }
 
-io::Task<Result<meta::Fence>> Catalog::barrier() {
+io::Task<Result<meta::BarrierResult>> Catalog::barrier() {
   const std::int64_t began = clock_.boot().since_boot.count();
   auto passed = co_await store_.barrier();
   if (passed) {
@@ -137,30 +138,30 @@ io::Task<Result<std::optional<Submitted>>> Catalog::speculate(const Planner& pla
 }
 
 io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight) {
-  // In a cluster a wrong guess would cost a round of consensus.
+  // Speculate only on a single node. In a cluster, a wrong guess would cost a consensus round.
   if (weight == Weight::predictable && changes_ != nullptr) {
     HANSA_CO_TRY(auto done, co_await speculate(planner));
     if (done) co_return *std::move(done);
   }
-  bool fenced = false;  // a barrier begun after the request arrived has passed
+  bool barrier_passed = false;  // True once a barrier that started after the request arrived has succeeded.
   for (int attempt = 0; attempt < max_plan_attempts;) {
     const std::string operation = random_.hex(operation_id_bytes);
     Revision planned_at = 0;
     Result<Plan> plan = Plan{};
-    auto look = [&]() -> Result<void> {
+    auto run_planner = [&]() -> Result<void> {
       HANSA_TRY(Snapshot now, snapshot());
       planned_at = now.revision();
       plan = planner(Planning{now, operation, clock_.wall()});
       return {};
     };
     if (weight == Weight::heavy) {
-      HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(look)));
+      HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(run_planner)));
     } else {
-      HANSA_CO_CHECK(look());
+      HANSA_CO_CHECK(run_planner());
     }
-    if (!plan && !fenced && !mutant(Mutant::rejection_without_barrier)) {
+    if (!plan && !barrier_passed && !mutant(Mutant::rejection_without_barrier)) {
       HANSA_CO_CHECK(co_await barrier());
-      fenced = true;
+      barrier_passed = true;
       continue;
     }
     if (!plan) co_return std::move(plan).error();
@@ -170,15 +171,15 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight) {
     if (outcome.status == meta::CommitStatus::unknown) co_return ambiguous();
     HANSA_CO_CHECK(co_await backoff(attempt));
     HANSA_CO_CHECK(co_await barrier());
-    fenced = true;
+    barrier_passed = true;
     ++attempt;
   }
-  co_return make_error(ErrorCode::unavailable, "the same records are being changed by many at once; try again later");
+  co_return make_error(ErrorCode::unavailable, "too many concurrent changes to the same records; try again later");
 }
 
 io::Task<Result<meta::CommitOutcome>> Catalog::commit(Plan plan, Revision planned_at) {
-  View::Supply held;
-  if (plan.supply) held = view_.supply(plan.supply->repository, plan.supply->digest, plan.supply->manifest);
+  View::Supply supply;
+  if (plan.supply) supply = view_.supply(plan.supply->repository, plan.supply->digest, plan.supply->manifest);
   const auto outcome = co_await store_.commit(*plan.commit);
   if (!outcome && outcome.error().code == ErrorCode::out_of_space) {
     co_return co_await after_refusal(*std::move(plan.commit), planned_at, outcome.error());
@@ -187,15 +188,15 @@ io::Task<Result<meta::CommitOutcome>> Catalog::commit(Plan plan, Revision planne
   if (outcome->status != meta::CommitStatus::unknown) co_return outcome;
   if (mutant(Mutant::unknown_commit_replanned)) co_return meta::CommitOutcome{meta::CommitStatus::conflict, 0};
   if (mutant(Mutant::unknown_commit_acked)) co_return meta::CommitOutcome{meta::CommitStatus::committed, planned_at};
-  log_.warn("commit outcome unknown, settling", {{"operation", plan.commit->operation}});
+  log_.warn("commit outcome is unknown; resubmitting", {{"operation", plan.commit->operation}});
   co_return co_await settle(*std::move(plan.commit), planned_at, plan.repeatable);
 }
 
-// The answer is final, but a full etcd may have carried the commit out before it gave it.
+// An out-of-space error is final, but etcd may have applied the commit before it returned the error.
 io::Task<Result<meta::CommitOutcome>> Catalog::after_refusal(meta::Commit commit, Revision planned_at, Error refusal) {
   const auto passed = co_await barrier();
   if (!passed) co_return meta::CommitOutcome{};
-  HANSA_CO_TRY(const meta::CommitOutcome outcome, judge(commit, planned_at, false));
+  HANSA_CO_TRY(const meta::CommitOutcome outcome, resolve_outcome(commit, planned_at, false));
   if (outcome.status == meta::CommitStatus::committed) co_return outcome;
   co_return refusal;
 }
@@ -205,18 +206,18 @@ io::Task<Result<meta::CommitOutcome>> Catalog::settle(meta::Commit commit, Revis
   for (int attempt = 0; clock_.monotonic() - began < settle_within; ++attempt) {
     HANSA_CO_CHECK(co_await backoff(attempt));
     const auto again = co_await store_.commit(commit);
-    // An error says that nothing happened this time; the first submission is still open.
+    // An error means only that this attempt had no effect. The first submission is still undecided.
     if (!again || again->status == meta::CommitStatus::unknown) continue;
     if (again->status == meta::CommitStatus::committed) co_return *again;
     const auto passed = co_await barrier();
     if (!passed) continue;
-    auto judged = judge(commit, planned_at, repeatable);
+    auto judged = resolve_outcome(commit, planned_at, repeatable);
     if (judged) co_return judged;
   }
   co_return meta::CommitOutcome{};
 }
 
-Result<meta::CommitOutcome> Catalog::judge(const meta::Commit& commit, Revision planned_at, bool repeatable) {
+Result<meta::CommitOutcome> Catalog::resolve_outcome(const meta::Commit& commit, Revision planned_at, bool repeatable) {
   HANSA_TRY(Snapshot now, snapshot());
   const auto wrote = [&](std::string_view key) -> Result<bool> {
     HANSA_TRY(const auto value, now.get(key));
@@ -231,11 +232,11 @@ Result<meta::CommitOutcome> Catalog::judge(const meta::Commit& commit, Revision 
     HANSA_TRY(const bool mine, wrote(put.key));
     if (mine) return committed;
     if (split_key(put.key).kind != KeyKind::manifest) continue;
-    HANSA_TRY(const bool buried, wrote(tombstone_of(put.key)));  // committed, then deleted
-    if (buried) return committed;
+    HANSA_TRY(const bool in_tombstone, wrote(tombstone_of(put.key)));  // The manifest was committed and then deleted.
+    if (in_tombstone) return committed;
   }
   written.insert(written.end(), commit.deletes.begin(), commit.deletes.end());
-  bool never_was = repeatable;  // or need not be
+  bool safe_to_replan = repeatable;  // A repeatable plan is harmless even if it was applied.
   for (const meta::Compare& compare : commit.compares) {
     if (compare.field != meta::Compare::Field::mod || std::ranges::find(written, compare.key) == written.end())
       continue;
@@ -247,12 +248,12 @@ Result<meta::CommitOutcome> Catalog::judge(const meta::Commit& commit, Revision 
       HANSA_TRY(const Revision tombstone, now.mod_of(tombstone_of(compare.key)));
       if (tombstone > planned_at) continue;
     }
-    never_was = true;
+    safe_to_replan = true;
     break;
   }
-  // What was submitted first may still be on its way: nothing final can be said before it cannot come any more.
-  HANSA_TRY(const bool dead, is_dead(now, commit));
-  return never_was && dead ? meta::CommitOutcome{meta::CommitStatus::conflict, 0} : meta::CommitOutcome{};
+  // The first submission may still be in transit, so the outcome is final only once it can no longer apply.
+  HANSA_TRY(const bool dead, can_never_apply(now, commit));
+  return safe_to_replan && dead ? meta::CommitOutcome{meta::CommitStatus::conflict, 0} : meta::CommitOutcome{};
 }
 
 io::Task<Result<void>> Catalog::backoff(int attempt) {

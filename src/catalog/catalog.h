@@ -1,11 +1,11 @@
-// Catalog: the records, their view and the one way to change them. Use cases read through snapshot() and write through
-// submit(), which turns a planner into exactly one commit or one refusal.
+// The catalog stores the registry's metadata: repositories, manifests, tags, blob links and cluster members. Callers
+// read through snapshot() and write through submit(), which turns a planner into exactly one commit or one rejection.
 //
 //   auto plan = [=](const Planning& p) { return plan_delete_blob(p, name, digest); };
 //   HANSA_CO_TRY(auto done, co_await catalog.submit(plan));
 //
-// Thread rule: any executor's thread; submit resumes on the caller's. The store, the view and the ports outlive it; no
-// submit may be under way when it is destroyed.
+// Thread safety: may be used from any executor thread; submit() resumes on the caller's executor. Everything passed to
+// open() must outlive the catalog, and no submit() may be in progress when it is destroyed.
 #pragma once
 
 #include <atomic>
@@ -14,8 +14,8 @@
 
 #include "base/log.h"
 #include "catalog/plan/plan.h"
-#include "catalog/query/snapshot.h"
 #include "catalog/plan/speculation.h"
+#include "catalog/query/snapshot.h"
 #include "catalog/view/view.h"
 #include "io/clock.h"
 #include "io/random.h"
@@ -24,22 +24,26 @@
 
 namespace hansa::catalog {
 
-// Conflicts before unavailable: some seconds. Each means that somebody else got through, and a matrix of builds may end
-// with fifty pushes of one tag.
+// Number of conflicts after which submit() gives up, which takes a few seconds. Each conflict means that another commit
+// succeeded, and a build matrix may finish with fifty pushes of the same tag.
 inline constexpr int max_plan_attempts = 60;
-// An unknown commit is submitted again for so long before it is ambiguous: long enough for the store to choose another
-// leader, short enough for a client to wait.
+// How long a commit with an unknown outcome is resubmitted before it is reported as ambiguous. This is long enough for
+// the store to elect a new leader and short enough for a client to wait.
 inline constexpr io::Duration settle_within = std::chrono::seconds(2);
-inline constexpr io::Duration base_backoff = std::chrono::milliseconds(1);  // doubled each time, with jitter
+inline constexpr io::Duration base_backoff = std::chrono::milliseconds(1);  // Doubles with each attempt, with jitter.
 inline constexpr io::Duration max_backoff = std::chrono::milliseconds(200);
 
+// Computes a commit from a snapshot. See plan/plan.h.
 using Planner = std::function<Result<Plan>(const Planning&)>;
-// How much a planner looks at: a heavy one at hundreds of records, for which no event loop is held up; a
-// predictable one at a link that is new as a rule, and at records that seldom change (speculation.h).
+// Describes how much a planner reads.
+// - predictable: a link that is usually new, and records that rarely change. It may run without a snapshot
+//   (speculation.h).
+// - light: a few records. It runs on the caller's thread.
+// - heavy: hundreds of records. It runs on a pool thread so that it does not block an event loop.
 enum class Weight : std::uint8_t { predictable, light, heavy };
 
 struct Submitted {
-  Revision revision = 0;  // of the commit; of the snapshot when nothing was to do
+  Revision revision = 0;  // Revision of the commit, or of the snapshot if there was nothing to do.
   bool changed = false;
   std::string operation;
 };
@@ -48,45 +52,49 @@ class Catalog {
  public:
   using Read = Speculation::Read;
 
-  // Truth and view in one SQLite file (one node).
+  // Opens a single-node catalog, whose records and view share one SQLite file.
   static Result<std::unique_ptr<Catalog>> open(meta::sqlite::Store& store, View& view, io::Clock& clock,
                                                io::Random& random, Logger& log);
-  // Truth anywhere; `read` opens a transaction on the view that follows it.
+  // Opens a catalog on any store. `read` must open a transaction on a view that follows `store`.
   static Result<std::unique_ptr<Catalog>> open(meta::MetadataStore& store, Read read, View& view, io::Clock& clock,
                                                io::Random& random, Logger& log);
   ~Catalog();
 
-  // The newest view; it ends before the catalog does. Blocks for a short read at most.
+  // Returns a snapshot of the current view, which must not outlive the catalog. Blocks for at most a short read.
   Result<Snapshot> snapshot();
-  // A snapshot taken after it shows every commit acknowledged before it began.
-  io::Task<Result<meta::Fence>> barrier();
-  // Whether this process passed a barrier, of whatever call, that began within `span` (boot-time clock). Thread-safe.
+  // Waits for the view to catch up. A snapshot taken afterwards includes every commit acknowledged before the call.
+  io::Task<Result<meta::BarrierResult>> barrier();
+  // Returns true if any barrier that this process started within the last `span` (of boot time) has succeeded.
   bool passed_within(io::Duration span) const;
   io::BootTime boot_time() const { return clock_.boot(); }
   io::WallTime wall_time() const { return clock_.wall(); }
 
-  // Plan, commit, and settle:
-  //  - a refusal is planned once more after a barrier (H9) and then returned;
-  //  - a conflict waits until the view has what conflicted and plans again, up to max_plan_attempts: then unavailable;
-  //  - an unknown outcome submits the identical commit again (H8); what cannot be told is ErrorCode::ambiguous.
-  // The planner is called on the caller's thread, or if it is heavy on a pool's, possibly several times, each time with
-  // a new operation id.
+  // Runs `planner` and commits its plan.
+  // - If the planner rejects the operation, it runs once more after a barrier (H9) before the error is returned.
+  // - After a conflict, waits for the view to catch up and plans again. Fails with ErrorCode::unavailable after
+  //   max_plan_attempts.
+  // - If the outcome is unknown, resubmits the identical commit (H8). Fails with ErrorCode::ambiguous if the outcome
+  //   cannot be determined.
+  //
+  // The planner may be called several times, each time with a new operation id.
   io::Task<Result<Submitted>> submit(Planner planner, Weight weight = Weight::light);
 
-  // Which repositories have changed; null where the view is a copy that may jump (see Changes).
+  // Returns the per-repository change tracker, or null if the view is a replica that may be reloaded (see Changes).
   const Changes* changes() const { return changes_; }
-  // Number of the newest tick that this process has seen; 0 before the first start. Cheap, thread-safe.
+  // Returns the newest tick number that this process has seen, or 0 before bootstrap. Cheap.
   TickNumber newest_tick();
 
  private:
   static constexpr std::int64_t never = -1;
   Catalog(meta::MetadataStore& store, Read read, View& view, io::Clock& clock, io::Random& random, Logger& log);
   Result<void> start();
-  Result<Revision> learn_tick();  // from the view; the revision at which it was read
-  io::Task<Result<std::optional<Submitted>>> speculate(const Planner& planner);  // empty: nothing happened
+  Result<Revision> learn_tick();  // Reads the tick from the view and returns the view's revision.
+  // Returns nullopt if nothing was committed.
+  io::Task<Result<std::optional<Submitted>>> speculate(const Planner& planner);
   io::Task<Result<meta::CommitOutcome>> after_refusal(meta::Commit commit, Revision planned_at, Error refusal);
-  // What became of an unknown commit that conflicts now: committed, conflict (it never happened: plan anew), unknown.
-  Result<meta::CommitOutcome> judge(const meta::Commit& commit, Revision planned_at, bool repeatable);
+  // Determines the outcome of a commit whose first submission had an unknown result. Returns `committed`, `conflict`
+  // (the operation can safely be planned again) or `unknown`.
+  Result<meta::CommitOutcome> resolve_outcome(const meta::Commit& commit, Revision planned_at, bool repeatable);
   io::Task<Result<meta::CommitOutcome>> commit(Plan plan, Revision planned_at);
   io::Task<Result<meta::CommitOutcome>> settle(meta::Commit commit, Revision planned_at, bool repeatable);
   io::Task<Result<void>> backoff(int attempt);
@@ -101,9 +109,11 @@ class Catalog {
   DecodeCaches decoded_;
   Speculation speculation_{read_, decoded_};
   std::atomic<TickNumber> newest_tick_ = 0;
-  std::atomic<bool> tick_untold_ = false;             // the view was read anew without a word about the tick
-  std::atomic<std::int64_t> last_barrier_ = never;    // boot time at which the last one that passed began, nanoseconds
-  std::unique_ptr<meta::Subscription> subscription_;  // last: ends before what its listener uses
+  std::atomic<bool> tick_stale_ = false;  // The view was reloaded, so newest_tick_ must be read from it again.
+  // Boot time, in nanoseconds, at which the latest successful barrier started.
+  std::atomic<std::int64_t> last_barrier_ = never;
+  // Declared last so that it is destroyed before the members that its listener uses.
+  std::unique_ptr<meta::Subscription> subscription_;
 };
 
 }  // namespace hansa::catalog

@@ -1,4 +1,4 @@
-// submit(): conflicts, refusals that a barrier turns, and outcomes that the store does not tell (H8, H9).
+// Tests of Catalog::submit(): conflicts, rejections caused by a stale view, and unknown outcomes (H8, H9).
 #include "catalog/catalog.h"
 
 #include <gtest/gtest.h>
@@ -12,20 +12,20 @@ namespace {
 
 using meta::CommitOutcome;
 using meta::CommitStatus;
-using testing::Fixture;
 using testing::digest;
+using testing::Fixture;
 using testing::image;
 using testing::name;
 using testing::tag;
 
-// A store between the catalog and the real one: loses answers, applies late, and lets others come first.
-class Meddler final : public meta::MetadataStore {
+// Wraps the real store to lose responses, drop commits and interleave other commits.
+class FaultyStore final : public meta::MetadataStore {
  public:
-  enum class Act { pass, lose_answer, lose_commit, say_full_after, say_full };
-  explicit Meddler(Fixture& fixture) : fixture_(fixture) {}
+  enum class Act { pass, lose_answer, lose_commit, report_full_after, report_full };
+  explicit FaultyStore(Fixture& fixture) : fixture_(fixture) {}
 
   Result<std::unique_ptr<meta::Snapshot>> snapshot() override { return fixture_.store->snapshot(); }
-  io::Task<Result<meta::Fence>> barrier() override {
+  io::Task<Result<meta::BarrierResult>> barrier() override {
     ++barriers;
     if (at_barrier) std::exchange(at_barrier, nullptr)();
     return fixture_.store->barrier();
@@ -35,31 +35,32 @@ class Meddler final : public meta::MetadataStore {
     operations.push_back(commit.operation);
     const Act act = acts.empty() ? Act::pass : acts.front();
     if (!acts.empty()) acts.pop_front();
-    if (!meanwhile.empty()) {
-      meta::Commit other = std::move(meanwhile.front());
-      meanwhile.pop_front();
+    if (!interleaved.empty()) {
+      meta::Commit other = std::move(interleaved.front());
+      interleaved.pop_front();
       if (!other.operation.empty()) HANSA_CO_CHECK(co_await fixture_.store->commit(std::move(other)));
     }
     if (act == Act::lose_commit) co_return CommitOutcome{};
     const Error full = make_error(ErrorCode::out_of_space, "the store is full");
-    if (act == Act::say_full) co_return full;
+    if (act == Act::report_full) co_return full;
     HANSA_CO_TRY(const CommitOutcome outcome, co_await fixture_.store->commit(std::move(commit)));
     if (act == Act::lose_answer) co_return CommitOutcome{};
-    if (act == Act::say_full_after) co_return full;
+    if (act == Act::report_full_after) co_return full;
     co_return outcome;
   }
   Result<std::unique_ptr<meta::Subscription>> follow(Revision from,
                                                      std::function<void(const meta::ChangeSet&)> listener) override {
     return fixture_.store->follow(from, [this, listener = std::move(listener)](const meta::ChangeSet& changes) {
-      listener(read_anew ? meta::ChangeSet{.revision = changes.revision, .changes = {}, .more = true} : changes);
+      listener(reload_only ? meta::ChangeSet{.revision = changes.revision, .changes = {}, .more = true} : changes);
     });
   }
   io::Task<Result<std::unique_ptr<meta::Lease>>> lease(io::Duration ttl) override { return fixture_.store->lease(ttl); }
 
-  std::deque<Act> acts;                // for the next commits
-  std::deque<meta::Commit> meanwhile;  // come before the next commits; an empty operation: none
+  std::deque<Act> acts;  // Faults for the next commits, in order.
+  // Applied before each of the next commits. An entry without an operation id is skipped.
+  std::deque<meta::Commit> interleaved;
   std::function<void()> at_barrier;
-  bool read_anew = false;  // followers are told no more than that much changed
+  bool reload_only = false;  // If true, listeners receive only a reload notice instead of the changes.
   int commits = 0;
   int barriers = 0;
   std::vector<std::string> operations;
@@ -68,52 +69,54 @@ class Meddler final : public meta::MetadataStore {
   Fixture& fixture_;
 };
 
-struct Meddled : Fixture {
-  Meddled() {
+struct FaultyFixture : Fixture {
+  FaultyFixture() {
     link("app", "layer");
     put("app", "m", image({"layer"}), {"v"});
     auto made =
-        Catalog::open(meddler, [this] { return old_view ? old_view() : store->read(); }, view, clock, random, log);
+        Catalog::open(faulty_store, [this] { return old_view ? old_view() : store->read(); }, view, clock, random, log);
     EXPECT_TRUE(made);
-    meddled = *std::move(made);
+    faulty_catalog = *std::move(made);
   }
-  ~Meddled() { meddled.reset(); }
-  Result<Submitted> run(Planner planner) { return sim::run(world, executor, meddled->submit(std::move(planner))); }
-  // A commit that moves the tag, with planned compares of its own.
+  ~FaultyFixture() { faulty_catalog.reset(); }
+  Result<Submitted> run(Planner planner) {
+    return sim::run(world, executor, faulty_catalog->submit(std::move(planner)));
+  }
+  // Returns an unconditional commit that points tag "v" at manifest `id`.
   meta::Commit moving(const char* operation, const char* id) {
     TagRecord record;
     record.operation = operation;
     record.digest = digest(id);
     return {operation, {}, {{keys::tag(name("app"), tag("v")), encode(record), 0}}, {}};
   }
-  Meddler meddler{*this};
-  std::unique_ptr<Catalog> meddled;
+  FaultyStore faulty_store{*this};
+  std::unique_ptr<Catalog> faulty_catalog;
   Catalog::Read old_view;
 };
 
-TEST(Submit, AConflictIsPlannedAgainWithANewOperation) {
-  Meddled fixture;
-  fixture.meddler.meanwhile.push_back(fixture.moving("other", "m"));
+TEST(Submit, ConflictIsReplannedWithNewOperationId) {
+  FaultyFixture fixture;
+  fixture.faulty_store.interleaved.push_back(fixture.moving("other", "m"));
   const auto done = fixture.run(fixture.deleting_tag("app", "v"));
   ASSERT_TRUE(done) << describe(done.error());
-  EXPECT_EQ(fixture.meddler.commits, 2);
-  EXPECT_NE(fixture.meddler.operations[0], fixture.meddler.operations[1]);
+  EXPECT_EQ(fixture.faulty_store.commits, 2);
+  EXPECT_NE(fixture.faulty_store.operations[0], fixture.faulty_store.operations[1]);
   EXPECT_FALSE(fixture.now().tag(name("app"), tag("v")).value());
 }
 
 TEST(Submit, EndlessConflictsEndAsUnavailable) {
-  Meddled fixture;
-  for (int i = 0; i < max_plan_attempts; ++i) fixture.meddler.meanwhile.push_back(fixture.moving("other", "m"));
+  FaultyFixture fixture;
+  for (int i = 0; i < max_plan_attempts; ++i) fixture.faulty_store.interleaved.push_back(fixture.moving("other", "m"));
   const auto done = fixture.run(fixture.deleting_tag("app", "v"));
   ASSERT_FALSE(done);
   EXPECT_EQ(done.error().code, ErrorCode::unavailable);
-  EXPECT_EQ(fixture.meddler.commits, max_plan_attempts);
+  EXPECT_EQ(fixture.faulty_store.commits, max_plan_attempts);
 }
 
-// The view lags: what it does not show yet is there after a barrier (H9).
-TEST(Submit, ARefusalIsPlannedOnceMoreAfterABarrier) {
-  Meddled fixture;
-  fixture.meddler.at_barrier = [&fixture] {
+// The view lags behind the store until the barrier (H9).
+TEST(Submit, RejectionIsReplannedOnceAfterBarrier) {
+  FaultyFixture fixture;
+  fixture.faulty_store.at_barrier = [&fixture] {
     // The blob that the push needs arrives with the barrier.
     fixture.old_view = nullptr;
   };
@@ -122,45 +125,45 @@ TEST(Submit, ARefusalIsPlannedOnceMoreAfterABarrier) {
   fixture.link("app", "late");
   const auto done = fixture.run(fixture.putting("app", "n", image({"late"})));
   ASSERT_TRUE(done) << describe(done.error());
-  EXPECT_EQ(fixture.meddler.barriers, 1);
+  EXPECT_EQ(fixture.faulty_store.barriers, 1);
   const auto refused = fixture.run(fixture.putting("app", "n2", image({"never"})));
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::missing_reference);
-  EXPECT_EQ(fixture.meddler.barriers, 2);
+  EXPECT_EQ(fixture.faulty_store.barriers, 2);
 }
 
-TEST(Submit, AnUnknownCommitThatNeverHappenedIsSubmittedAgainAsItWas) {
-  Meddled fixture;
-  fixture.meddler.acts = {Meddler::Act::lose_commit};
+TEST(Submit, LostCommitIsResubmittedUnchanged) {
+  FaultyFixture fixture;
+  fixture.faulty_store.acts = {FaultyStore::Act::lose_commit};
   const auto done = fixture.run(fixture.putting("app", "n", image({"layer"}), {"n"}));
   ASSERT_TRUE(done) << describe(done.error());
-  EXPECT_EQ(fixture.meddler.commits, 2);
-  EXPECT_EQ(fixture.meddler.operations[0], fixture.meddler.operations[1]);
+  EXPECT_EQ(fixture.faulty_store.commits, 2);
+  EXPECT_EQ(fixture.faulty_store.operations[0], fixture.faulty_store.operations[1]);
 }
 
-TEST(Submit, AnUnknownCommitThatHappenedIsFound) {
-  Meddled fixture;
-  fixture.meddler.acts = {Meddler::Act::lose_answer};
+TEST(Submit, CommitWithLostResponseSucceeds) {
+  FaultyFixture fixture;
+  fixture.faulty_store.acts = {FaultyStore::Act::lose_answer};
   const auto done = fixture.run(fixture.putting("app", "n", image({"layer"}), {"n"}));
   ASSERT_TRUE(done) << describe(done.error());
-  EXPECT_EQ(done->operation, fixture.meddler.operations[0]);
+  EXPECT_EQ(done->operation, fixture.faulty_store.operations[0]);
   EXPECT_EQ(fixture.now().tag(name("app"), tag("n")).value()->manifest.digest, digest("n"));
 }
 
-TEST(Submit, AnUnknownDeleteThatHappenedIsFoundByTheHead) {
-  Meddled fixture;
-  fixture.meddler.acts = {Meddler::Act::lose_answer};
+TEST(Submit, DeleteWithLostResponseIsFoundInHeadRecord) {
+  FaultyFixture fixture;
+  fixture.faulty_store.acts = {FaultyStore::Act::lose_answer};
   const auto done = fixture.run(fixture.deleting_tag("app", "v"));
   ASSERT_TRUE(done) << describe(done.error());
 }
 
-// Committed, then deleted by another: the tombstone still says who had put it.
-TEST(Submit, AnUnknownPushIsFoundInItsTombstone) {
-  Meddled fixture;
-  fixture.meddler.acts = {Meddler::Act::lose_answer};
-  fixture.meddler.at_barrier = nullptr;
-  fixture.meddler.meanwhile.resize(2);
-  // Before the second submission another client deletes the manifest: planned by hand, as its planner would.
+// If another client deletes the manifest after the commit, the tombstone still records which operation pushed it.
+TEST(Submit, PushWithLostResponseIsFoundInTombstone) {
+  FaultyFixture fixture;
+  fixture.faulty_store.acts = {FaultyStore::Act::lose_answer};
+  fixture.faulty_store.at_barrier = nullptr;
+  fixture.faulty_store.interleaved.resize(2);
+  // Another client deletes the manifest before the resubmission. The commit is built by hand.
   ManifestTombstone tombstone;
   tombstone.operation = "delete";
   bool deleted = false;
@@ -168,41 +171,41 @@ TEST(Submit, AnUnknownPushIsFoundInItsTombstone) {
   const auto watching = [&](const Planning& p) {
     if (!deleted) {
       deleted = true;
-      tombstone.was.operation = p.operation;
-      fixture.meddler.meanwhile[1] = {"delete",
-                                  {},
-                                  {{keys::tombstone(name("app"), digest("n")), encode(tombstone), 0},
-                                   {keys::repo(name("app")), encode(RepositoryRecord{}), 0}},
-                                  {keys::manifest(name("app"), digest("n"))}};
+      tombstone.manifest.operation = p.operation;
+      fixture.faulty_store.interleaved[1] = {"delete",
+                                             {},
+                                             {{keys::tombstone(name("app"), digest("n")), encode(tombstone), 0},
+                                              {keys::delete_guard(name("app")), encode(RepositoryRecord{}), 0}},
+                                             {keys::manifest(name("app"), digest("n"))}};
     }
     return planner(p);
   };
   const auto done = fixture.run(watching);
   ASSERT_TRUE(done) << describe(done.error());
-  EXPECT_EQ(fixture.meddler.commits, 2);
+  EXPECT_EQ(fixture.faulty_store.commits, 2);
   EXPECT_FALSE(fixture.now().manifest(name("app"), digest("n")).value());
 }
 
-// Never applied, and now it cannot be: a key that it would have written stands where it stood, so it is planned anew.
-TEST(Submit, AnUnknownCommitThatLostIsPlannedAnew) {
-  Meddled fixture;
-  fixture.meddler.acts = {Meddler::Act::lose_commit};
-  fixture.meddler.meanwhile = {meta::Commit{}, fixture.moving("other", "m")};
+// The commit was never applied, because a key that it writes is unchanged, and it no longer can be.
+TEST(Submit, LostCommitThatNowConflictsIsReplanned) {
+  FaultyFixture fixture;
+  fixture.faulty_store.acts = {FaultyStore::Act::lose_commit};
+  fixture.faulty_store.interleaved = {meta::Commit{}, fixture.moving("other", "m")};
   const auto done = fixture.run(fixture.putting("app", "n", image({"layer"}), {"v"}));
   ASSERT_TRUE(done) << describe(done.error());
-  EXPECT_EQ(fixture.meddler.commits, 3);
+  EXPECT_EQ(fixture.faulty_store.commits, 3);
   EXPECT_EQ(fixture.now().tag(name("app"), tag("v")).value()->manifest.digest, digest("n"));
 }
 
-// Another took the tag that this one was to create. Were it deleted, the first submission could still come and bring
-// back what its client was told had been refused.
-TEST(Submit, AnUnknownCommitThatMayStillComeIsNotRefused) {
-  Meddled fixture;
+// Another client created the same tag first. If that tag were deleted, the delayed first submission could still apply,
+// so the push must not be reported as rejected.
+TEST(Submit, LostCommitThatMayStillApplyIsAmbiguous) {
+  FaultyFixture fixture;
   fixture.put("app", "n", image({"layer"}));
-  fixture.meddler.acts = {Meddler::Act::lose_commit};
+  fixture.faulty_store.acts = {FaultyStore::Act::lose_commit};
   meta::Commit other = fixture.moving("other", "m");
   other.puts.front().key = keys::tag(name("app"), tag("new"));
-  fixture.meddler.meanwhile = {meta::Commit{}, other};
+  fixture.faulty_store.interleaved = {meta::Commit{}, other};
   ManifestPut put = fixture.push("app", "n", image({"layer"}), {"new"});
   put.if_none_match = true;
   const auto done = fixture.run([put](const Planning& p) { return plan_put_manifest(p, put); });
@@ -210,40 +213,40 @@ TEST(Submit, AnUnknownCommitThatMayStillComeIsNotRefused) {
   EXPECT_EQ(done.error().code, ErrorCode::ambiguous);
 }
 
-// All keys moved and none shows the operation: it may have been applied and overwritten. Nobody can say.
-TEST(Submit, WhatCannotBeToldIsAmbiguous) {
-  Meddled fixture;
-  fixture.meddler.acts = {Meddler::Act::lose_commit};
-  fixture.meddler.meanwhile = {meta::Commit{}, fixture.moving("other", "m")};
+// Every key has changed and none has the operation id, so the commit may have been applied and then overwritten.
+TEST(Submit, OverwrittenKeysMakeOutcomeAmbiguous) {
+  FaultyFixture fixture;
+  fixture.faulty_store.acts = {FaultyStore::Act::lose_commit};
+  fixture.faulty_store.interleaved = {meta::Commit{}, fixture.moving("other", "m")};
   const auto done = fixture.run(fixture.deleting_tag("app", "v"));
   ASSERT_FALSE(done);
   EXPECT_EQ(done.error().code, ErrorCode::ambiguous);
 }
 
-TEST(Submit, AStoreThatNeverAnswersIsAmbiguousInTheEnd) {
-  Meddled fixture;
-  fixture.meddler.acts.assign(1000, Meddler::Act::lose_commit);
+TEST(Submit, UnresponsiveStoreIsAmbiguousAfterTimeout) {
+  FaultyFixture fixture;
+  fixture.faulty_store.acts.assign(1000, FaultyStore::Act::lose_commit);
   const auto began = fixture.clock.monotonic();
   const auto done = fixture.run(fixture.deleting_tag("app", "v"));
   ASSERT_FALSE(done);
   EXPECT_EQ(done.error().code, ErrorCode::ambiguous);
-  EXPECT_GE(fixture.clock.monotonic() - began, settle_within) << "as long as another leader may take";
+  EXPECT_GE(fixture.clock.monotonic() - began, settle_within) << "must wait long enough for a leader election";
   EXPECT_LT(fixture.clock.monotonic() - began, settle_within + 2 * max_backoff);
 }
 
-// etcd carries out some transactions that it answers so (its quota is crossed between its two looks).
-TEST(Submit, AFullStoreThatTookTheCommitAllTheSameIsBelievedByWhatItShows) {
-  Meddled fixture;
-  fixture.meddler.acts = {Meddler::Act::say_full_after};
+// etcd applies some transactions for which it reports out of space, when the quota is crossed between its two checks.
+TEST(Submit, CommitAppliedDespiteOutOfSpaceErrorSucceeds) {
+  FaultyFixture fixture;
+  fixture.faulty_store.acts = {FaultyStore::Act::report_full_after};
   const auto done = fixture.run(fixture.deleting_tag("app", "v"));
   ASSERT_TRUE(done) << describe(done.error());
-  EXPECT_EQ(fixture.meddler.commits, 1);
+  EXPECT_EQ(fixture.faulty_store.commits, 1);
   EXPECT_FALSE(fixture.now().tag(name("app"), tag("v")).value());
 }
 
-TEST(Submit, AFullStoreIsSaidToBeFull) {
-  Meddled fixture;
-  fixture.meddler.acts = {Meddler::Act::say_full};
+TEST(Submit, FullStoreFailsWithOutOfSpace) {
+  FaultyFixture fixture;
+  fixture.faulty_store.acts = {FaultyStore::Act::report_full};
   const auto done = fixture.run(fixture.deleting_tag("app", "v"));
   ASSERT_FALSE(done);
   EXPECT_EQ(done.error().code, ErrorCode::out_of_space);
@@ -259,11 +262,11 @@ TEST(Catalog, KnowsTheNewestTickAfterARestart) {
   EXPECT_EQ(fixture.catalog->newest_tick(), 4u);
 }
 
-TEST(Catalog, KnowsTheNewestTickOfAViewThatWasReadAnew) {
-  Meddled fixture;
-  fixture.meddler.read_anew = true;
+TEST(Catalog, KnowsTheNewestTickAfterViewReload) {
+  FaultyFixture fixture;
+  fixture.faulty_store.reload_only = true;
   fixture.tick(3);
-  EXPECT_EQ(fixture.meddled->newest_tick(), 4u);
+  EXPECT_EQ(fixture.faulty_catalog->newest_tick(), 4u);
 }
 
 TEST(Catalog, AnAcknowledgedPushSurvivesAPowerCut) {
@@ -275,7 +278,7 @@ TEST(Catalog, AnAcknowledgedPushSurvivesAPowerCut) {
   fixture.close();
   fixture.open();
   EXPECT_TRUE(fixture.now().tag(name("app"), tag("v")).value());
-  EXPECT_TRUE(fixture.now().blob(name("app"), digest("layer")).value()->held);
+  EXPECT_TRUE(fixture.now().blob(name("app"), digest("layer")).value()->referenced);
 }
 
 }  // namespace

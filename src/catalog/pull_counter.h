@@ -1,7 +1,8 @@
-// PullCounter: told of every manifest that a client pulled; the counts reach the catalog's records stats/<name> later
-// (catalog/plan/counter_plan.h, maintenance/stats/counters.h). For people, and for retention, which keeps what is pulled.
+// Interface through which the registry reports manifest pulls. The counts later reach the stats/<name> records
+// (catalog/plan/counter_plan.h). They are shown to operators and used by retention rules that keep pulled images.
 //
-// Thread rule: any thread. Cheap enough for the hot path: no I/O, no allocation for a reference that is known already.
+// Thread safety: may be called from any thread. Implementations run on the hot path, so they do no I/O and do not
+// allocate for a reference that they have already seen.
 #pragma once
 
 #include "oci/digest.h"
@@ -12,7 +13,7 @@ namespace hansa::catalog {
 class PullCounter {
  public:
   virtual ~PullCounter() = default;
-  // One pull of the manifest `digest`, asked for by `tag` (null: by its digest).
+  // Counts one pull of manifest `digest`. `tag` is the requested tag, or null for a pull by digest.
   virtual void count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) = 0;
 };
 

@@ -4,15 +4,18 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "cli/command_parts.h"
 #include "admin/admin_socket.h"
+#include "cli/command_parts.h"
+#include "cli/help.h"
 
-namespace hansa::server {
+namespace hansa::cli {
 
 void add_backup_command(CLI::App& app, BackupArguments& arguments) {
-  auto* command = app.add_subcommand("backup", "everything of now in a new directory; asks the running server");
-  command->add_option("FOLDER", arguments.directory, "on the file system of the data, whose bytes are linked")->required();
-  command->add_option("CONFIG", arguments.config, "configuration file of the registry");
+  auto* command = app.add_subcommand("backup", "Back up a running single-node registry to a new directory");
+  command->footer(backup_help);
+  command->add_option("DIRECTORY", arguments.directory, "New directory on the same file system as the data directory")
+      ->required();
+  command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
   arguments.command = command;
 }
 
@@ -21,14 +24,14 @@ int run_backup_command(const BackupArguments& arguments) {
   if (!config) return fail(config.error());
   std::string directory = std::filesystem::absolute(arguments.directory).lexically_normal().string();
   while (directory.size() > 1 && directory.ends_with('/')) directory.pop_back();
-  const auto answer = ask_for_answer(config->storage.root, "backup " + directory);
+  const auto answer = admin::request_answer(config->storage.root, "backup " + directory);
   if (answer) {
     std::printf("%s\n", answer->c_str());
     return 0;
   }
   Error error = answer.error();
-  if (error.code == ErrorCode::not_found) error.message += ". While none runs, copy the data directory itself";
+  if (error.code == ErrorCode::not_found) error.message += ". To back up a stopped registry, copy its data directory";
   return fail(error);
 }
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

@@ -1,4 +1,4 @@
-// `hansa backup`: everything of now in a new directory, made by the running server.
+// `hansa backup` asks the running server to write a point-in-time backup to a new directory.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@ namespace CLI {
 class App;
 }
 
-namespace hansa::server {
+namespace hansa::cli {
 
 struct BackupArguments {
   CLI::App* command = nullptr;
@@ -18,4 +18,4 @@ struct BackupArguments {
 void add_backup_command(CLI::App& app, BackupArguments& arguments);
 int run_backup_command(const BackupArguments& arguments);
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

@@ -5,19 +5,20 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "io/asio/posix_disk.h"
+#include "admin/admin_socket.h"
 #include "cli/cluster_init.h"
 #include "cli/command_parts.h"
-#include "admin/admin_socket.h"
+#include "cli/help.h"
 #include "cli/mirrors.h"
+#include "io/asio/posix_disk.h"
 
-namespace hansa::server {
+namespace hansa::cli {
 namespace {
 
 Result<config::Config> target(const ClusterArguments& arguments) {
   if (arguments.root.empty()) return load_or_default(arguments.config);
   if (!arguments.config.empty()) {
-    return make_error(ErrorCode::invalid, "name either a configuration or --root, not both");
+    return make_error(ErrorCode::invalid, "give either a configuration file or --root, not both");
   }
   return built_in_at(arguments.root);
 }
@@ -40,15 +41,15 @@ std::string percent_free(const nlohmann::json& member) {
   return std::to_string(static_cast<int>(hundred * member.value("disk_available", 0.0) / total)) + "%";
 }
 
-// "12 blobs, 3.4 MB, 5 s left": what it lacks and is fetching.
+// Describes the blobs that a member still has to fetch, such as "12 blobs, 3.4 MB, 5 s left".
 std::string missing_text(const nlohmann::json& member) {
   const auto repair = member.value("repair", nlohmann::json::object());
-  const auto owed = repair.value("owed", std::uint64_t{0});
-  if (owed == 0) return "-";
+  const auto pending = repair.value("pending", std::uint64_t{0});
+  if (pending == 0) return "-";
   constexpr double megabyte = 1e6;
   char bytes[32];
-  std::snprintf(bytes, sizeof bytes, "%.1f MB", repair.value("owed_bytes", 0.0) / megabyte);
-  std::string out = std::to_string(owed) + (owed == 1 ? " blob, " : " blobs, ") + bytes;
+  std::snprintf(bytes, sizeof bytes, "%.1f MB", repair.value("pending_bytes", 0.0) / megabyte);
+  std::string out = std::to_string(pending) + (pending == 1 ? " blob, " : " blobs, ") + bytes;
   const auto left = repair.find("seconds_left");
   if (left != repair.end() && left->is_number()) out += ", " + left->dump() + " s left";
   return out;
@@ -71,40 +72,44 @@ void print_table(const std::vector<std::vector<std::string>>& rows) {
 
 void print_status(const nlohmann::json& status) {
   std::vector<std::vector<std::string>> rows{
-      {"MEMBER", "STATE", "ALIVE", "IN LAYOUT", "DISK FREE", "MISSING", "VERSION", "URL"}};
-  // Without a quorum no lease ends: who has died since still counts as alive.
+      {"MEMBER", "STATE", "ALIVE", "STORES BLOBS", "DISK FREE", "MISSING BLOBS", "VERSION", "URL"}};
+  // Leases do not expire without an etcd quorum, so a dead member would still appear alive.
   const bool known = status.value("metadata", nlohmann::json::object()).value("reachable", true);
   for (const auto& member : status.value("members", nlohmann::json::array())) {
-    const std::string alive = known ? yes_no(member, "alive") : "not known";
+    const std::string alive = known ? yes_no(member, "alive") : "unknown";
     rows.push_back({text(member, "id"), text(member, "state"), alive, yes_no(member, "in_layout"), percent_free(member),
                     missing_text(member), text(member, "version"), text(member, "url")});
   }
   print_table(rows);
-  if (status.contains("metadata") && status["metadata"].contains("reachable")) {  // a single node's has none
+  if (status.contains("metadata") && status["metadata"].contains("reachable")) {  // Absent on a single node.
     const auto& metadata = status["metadata"];
-    std::printf("\nmetadata: etcd %s, %s; view at revision %s of %s\n", text(metadata, "version").c_str(),
+    std::printf("\nmetadata: etcd %s, %s; this node has applied revision %s of %s\n", text(metadata, "version").c_str(),
                 metadata.value("reachable", false) ? "reachable" : "NOT reachable", text(metadata, "applied").c_str(),
                 text(metadata, "target").c_str());
     if (text(metadata, "alarm") != "-") std::printf("ALARM: %s\n", text(metadata, "alarm").c_str());
   }
   if (status.contains("voters") && status["voters"].contains("members")) {
-    rows = {{"VOTER", "NODE", "ANSWERS", "LEARNER"}};
+    rows = {{"ETCD ID", "MEMBER", "RESPONDS", "ROLE"}};
     for (const auto& voter : status["voters"].value("members", nlohmann::json::array())) {
-      rows.push_back({text(voter, "member"), text(voter, "node"), yes_no(voter, "answers"), yes_no(voter, "learner")});
+      rows.push_back({text(voter, "member"), text(voter, "node"), yes_no(voter, "answers"),
+                      voter.value("learner", false) ? "learner (not voting yet)" : "voter"});
     }
     std::printf("\n");
     print_table(rows);
   }
-  for (const auto& line : status.value("degraded", std::vector<std::string>{})) {
+  const auto problems = status.value("degraded", std::vector<std::string>{});
+  if (known && problems.empty() && status.value("drift", nlohmann::json::array()).empty())
+    std::printf("\nhealthy: no problems reported\n");
+  for (const auto& line : problems) {
     std::printf("degraded: %s\n", line.c_str());
   }
   for (const auto& rule : status.value("drift", nlohmann::json::array())) {
-    std::printf("drift: %s differs: %s\n", text(rule, "rule").c_str(), text(rule, "groups").c_str());
+    std::printf("drift: %s differs between members: %s\n", text(rule, "rule").c_str(), text(rule, "groups").c_str());
   }
 }
 
 int show_status(const ClusterArguments& arguments, const config::Config& config) {
-  const auto answer = ask_for_answer(config.storage.root, "cluster status");
+  const auto answer = admin::request_answer(config.storage.root, "cluster status");
   if (!answer) return fail(answer.error());
   const auto status = nlohmann::json::parse(*answer, nullptr, false);
   if (arguments.json || !status.is_object()) {
@@ -116,15 +121,15 @@ int show_status(const ClusterArguments& arguments, const config::Config& config)
 }
 
 int show_answer(const config::Config& config, const std::string& command) {
-  const auto answer = ask_for_answer(config.storage.root, command);
+  const auto answer = admin::request_answer(config.storage.root, command);
   if (!answer) return fail(answer.error());
   std::printf("%s\n", answer->c_str());
   return 0;
 }
 
-// Exit code 0: it may stop; 1: not now, with the reason.
+// Returns exit code 0 if the member may stop. Otherwise prints the reason and returns 1.
 int show_may_stop(const ClusterArguments& arguments, const config::Config& config) {
-  const auto answer = ask_for_answer(config.storage.root, "cluster may-stop " + arguments.member);
+  const auto answer = admin::request_answer(config.storage.root, "cluster may-stop " + arguments.member);
   if (!answer) return fail(answer.error());
   const auto json = nlohmann::json::parse(*answer, nullptr, false);
   const bool may = json.is_object() && json.value("may_stop", false);
@@ -140,33 +145,34 @@ std::string absolute(const std::string& file) {
   return std::filesystem::absolute(file).lexically_normal().string();
 }
 
-int begin_anew(const Result<std::vector<std::string>>& notes) {
+int print_notes(const Result<std::vector<std::string>>& notes) {
   if (!notes) return fail(notes.error());
   for (const auto& note : *notes) std::printf("%s\n", note.c_str());
   return 0;
 }
 
-int found(const ClusterArguments& arguments, const config::Config& config) {
-  const auto founded = init_cluster(config);
-  if (!founded) return fail(founded.error());
+int run_init(const ClusterArguments& arguments, const config::Config& config) {
+  const auto created = init_cluster(config);
+  if (!created) return fail(created.error());
   if (arguments.json) {
-    std::printf("%s\n", nlohmann::json{{"join", founded->join_url}, {"records", founded->records}}.dump().c_str());
+    std::printf("%s\n", nlohmann::json{{"join", created->join_url}, {"records", created->records}}.dump().c_str());
     return 0;
   }
-  std::printf("%s\n", founded->join_url.c_str());
+  std::printf("%s\n", created->join_url.c_str());
+  std::fflush(stdout);  // Keeps the URL first if both streams go to one pipe.
   std::fprintf(
       stderr,
-      "the cluster is founded%s. Start this member with: hansa serve CONFIG\n"
-      "and others, on their machines, with: hansa serve --join URL CONFIG (the URL above is good for a day;\n"
-      "hansa cluster token prints another)\n",
-      founded->records > 0 ? (" with " + std::to_string(founded->records) + " records of this node").c_str() : "");
+      "Created the cluster%s. Start this member with: hansa serve CONFIG\nAdd other machines with: hansa serve --join "
+      "URL CONFIG\nThe join URL (hansa://...) is valid for one day; hansa cluster token prints a new one.\n",
+      created->records > 0 ? (" with " + std::to_string(created->records) + " metadata records from this node").c_str()
+                           : "");
   return 0;
 }
 
 int show_mirrors(const ClusterArguments& arguments, const config::Config& config) {
   const auto format = parse_mirror_format(arguments.format);
   if (!format) return fail(format.error());
-  const auto status = ask_for_answer(config.storage.root, "cluster status");
+  const auto status = admin::request_answer(config.storage.root, "cluster status");
   if (!status) return fail(status.error());
   const auto addresses = mirror_addresses(*status, arguments.client);
   if (!addresses) return fail(addresses.error());
@@ -179,54 +185,59 @@ int show_mirrors(const ClusterArguments& arguments, const config::Config& config
 }  // namespace
 
 CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
-  auto* cluster = app.add_subcommand("cluster", "found a cluster, look at it, take members out");
+  auto* cluster = app.add_subcommand("cluster", "Create, inspect and administer a cluster");
   cluster->require_subcommand(1);
-  const auto add = [&](const char* name, const char* help) {
-    auto* command = cluster->add_subcommand(name, help);
-    command->add_option("--root", out.root, "data directory, instead of a configuration");
-    command->add_flag("--json", out.json, "for programs");
+  cluster->footer(cluster_help);
+  const auto add = [&](const char* name, const char* summary, const char* details) {
+    auto* command = cluster->add_subcommand(name, summary);
+    command->footer(details);
+    command->add_option("--root", out.root, "Data directory, instead of a configuration file");
+    command->add_flag("--json", out.json, "Print JSON (init, status and may-stop only)");
     return command;
   };
   const auto config = [&out](CLI::App* command) {
-    command->add_option("CONFIG", out.config, "configuration file of this member");
+    command->add_option("CONFIG", out.config, "Configuration file of this machine");
   };
-  out.init = add("init", "make this machine the first member of a new cluster, with its data; prints the join URL");
-  out.status = add("status", "members, voters, what is not as it should be");
-  out.drain = add("drain", "take a member out once the others hold what it holds");
-  out.undrain = add("undrain", "take a drain back; one that has left may start again");
-  out.forget = add("forget", "give up a member that is lost for ever");
-  out.may_stop = add("may-stop", "may this member (or that one) stop now? exit code 0: yes");
-  out.token = add("token", "print a join URL, good for a day");
-  out.clear_alarm = add("clear-alarm", "the metadata is as it should be; bytes may be collected again");
-  out.backup = add("backup", "write the metadata to a file");
-  out.restore = add("restore", "a bare machine becomes the first member of a new cluster with a backup's metadata");
-  out.recover = add("recover", "go on from this voter alone after the others are lost for ever");
-  for (auto* command : {out.backup, out.restore}) command->add_option("FILE", out.file, "the backup")->required();
+  out.init = add("init", "Create a cluster with this machine as its first member", init_help);
+  out.status = add("status", "Show the members, the etcd voters and any problems", status_help);
+  out.drain = add("drain", "Remove a live member once the others have all its blobs", drain_help);
+  out.undrain = add("undrain", "Cancel a drain, or allow a drained member to start again", undrain_help);
+  out.forget = add("forget", "Remove a member that is permanently lost", forget_help);
+  out.may_stop = add("may-stop", "Check whether a member can be stopped safely now", may_stop_help);
+  out.token = add("token", "Print a join URL that is valid for one day", token_help);
+  out.clear_alarm = add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
+  out.backup = add("backup", "Write a backup of the cluster's metadata to a file", cluster_backup_help);
+  out.restore = add("restore", "Create a new cluster on this machine from a metadata backup", restore_help);
+  out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
+  for (auto* command : {out.backup, out.restore}) command->add_option("FILE", out.file, "Backup file")->required();
   for (auto* command : {out.drain, out.undrain, out.forget})
-    command->add_option("ID", out.member, "member")->required();
-  out.may_stop->add_option("ID", out.member, "member; default: this one");
+    command->add_option("ID", out.member, "Member id, from the MEMBER column of `hansa cluster status`")->required();
+  out.may_stop->add_option("ID", out.member, "Member id (default: this member)");
   for (auto* command : {out.may_stop, out.init, out.status, out.drain, out.undrain, out.forget, out.token,
                         out.clear_alarm, out.backup, out.restore, out.recover})
     config(command);
-  out.mirrors = app.add_subcommand("mirrors", "print a file for clients that know all members");
+  out.mirrors = app.add_subcommand("mirrors", "Print a client configuration that lists all members as mirrors");
+  out.mirrors->footer(mirrors_help);
   out.mirrors->add_option("FORMAT", out.format, "containerd (hosts.toml) or podman (registries.conf)")->required();
   config(out.mirrors);
-  out.mirrors->add_option("--root", out.root, "data directory, instead of a configuration");
-  out.mirrors->add_option("--name", out.name, "registry that images are named by; default: the first member");
-  out.mirrors->add_option("--client", out.client, "name of the machine that it is for: each has an order of its own");
+  out.mirrors->add_option("--root", out.root, "Data directory, instead of a configuration file");
+  out.mirrors->add_option("--name", out.name,
+                          "Registry name used in image references (default: the first member's address)");
+  out.mirrors->add_option("--client", out.client,
+                          "Name of the client machine; each name gets its own order of members");
   return cluster;
 }
 
 int run_cluster_command(ClusterArguments arguments) {
-  // "may-stop CONFIG" asks for this member.
+  // In "may-stop CONFIG" the only argument is the configuration, not a member id.
   const bool only_config = arguments.may_stop->parsed() && arguments.config.empty() && arguments.root.empty();
   if (only_config && std::filesystem::exists(arguments.member)) arguments.config.swap(arguments.member);
   const auto config = target(arguments);
   if (!config) return fail(config.error());
   if (arguments.mirrors->parsed()) return show_mirrors(arguments, *config);
-  if (arguments.init->parsed()) return found(arguments, *config);
-  if (arguments.restore->parsed()) return begin_anew(restore_cluster(*config, absolute(arguments.file)));
-  if (arguments.recover->parsed()) return begin_anew(recover_cluster(*config));
+  if (arguments.init->parsed()) return run_init(arguments, *config);
+  if (arguments.restore->parsed()) return print_notes(restore_cluster(*config, absolute(arguments.file)));
+  if (arguments.recover->parsed()) return print_notes(recover_cluster(*config));
   if (arguments.backup->parsed()) return show_answer(*config, "cluster backup " + absolute(arguments.file));
   if (arguments.status->parsed()) return show_status(arguments, *config);
   if (arguments.may_stop->parsed()) return show_may_stop(arguments, *config);
@@ -237,4 +248,4 @@ int run_cluster_command(ClusterArguments arguments) {
   return show_answer(*config, "cluster token");
 }
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

@@ -1,6 +1,5 @@
-// hansa mirrors, and hansa cluster init|status|drain|undrain|forget|may-stop|token|backup|restore|recover: what an
-// operator asks of a cluster.
-// init, restore and recover work on the directory of this machine; the others ask the server that runs on it.
+// The `hansa cluster` commands and `hansa mirrors`. init, restore and recover work directly on the local data
+// directory. The other commands send a request to the server that runs on it.
 #pragma once
 
 #include <string>
@@ -9,7 +8,7 @@ namespace CLI {
 class App;
 }
 
-namespace hansa::server {
+namespace hansa::cli {
 
 struct ClusterArguments {
   CLI::App* init = nullptr;
@@ -27,15 +26,16 @@ struct ClusterArguments {
   std::string config;
   std::string root;
   std::string member;
-  std::string file;  // of a backup
+  std::string file;  // Backup file.
   bool json = false;
-  std::string format;  // of mirrors
-  std::string name;    // under which images are known
-  std::string client;  // the machine that the file is for
+  std::string format;  // For mirrors: "containerd" or "podman".
+  std::string name;    // For mirrors: the registry name in image references.
+  std::string client;  // For mirrors: the machine that will use the file.
 };
 
-// Adds "cluster" with its commands, and "mirrors"; `out` outlives the parsing.
+// Adds "cluster" with its subcommands, and "mirrors". Returns the "cluster" command. `out` must outlive parsing.
 CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out);
+// Runs the command that was parsed and returns the exit code.
 int run_cluster_command(ClusterArguments arguments);
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

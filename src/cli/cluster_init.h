@@ -1,8 +1,11 @@
-// What makes this machine the first member of a cluster: init, restore, recover.
+// Implements `hansa cluster init`, `restore` and `recover`, which make this machine the first member of a new cluster.
 //
-// init goes in this order, so that it may be broken off anywhere and run again: authority and certificate; etcd,
-// founded anew; the records of hansa.db; cluster.json, which makes it true; hansa.db is put aside. etcd goes on
-// running.
+// init can be interrupted at any point and run again, because it works in this order:
+// - It creates the certificate authority and this member's certificate.
+// - It starts a new, empty etcd, which keeps running afterwards.
+// - It copies the records of the single-node database hansa.db to etcd.
+// - It writes cluster.json. This is the commit point.
+// - It renames hansa.db.
 #pragma once
 
 #include <cstdint>
@@ -12,19 +15,20 @@
 #include "base/result.h"
 #include "config/config.h"
 
-namespace hansa::server {
+namespace hansa::cli {
 
-struct Founded {
+struct InitResult {
   std::string join_url;
-  std::uint64_t records = 0;  // taken over from the single node
+  std::uint64_t records = 0;  // Metadata records copied from the single-node database.
 };
-// conflict: a server runs on this directory. exists: this machine is in a cluster already. unsupported: the configuration
-// names an etcd of your own, which needs no init.
-Result<Founded> init_cluster(const config::Config& config);
+// Creates a cluster. Fails with ErrorCode::conflict if a server runs on the data directory, with ErrorCode::exists if
+// this machine is already a member, and with ErrorCode::unsupported if the configuration names an external etcd, which
+// needs no init.
+Result<InitResult> init_cluster(const config::Config& config);
 
-// hansa cluster restore FILE and recover (managed_etcd/backup.h): what the operator must know and do, a line each. Errors as
-// above.
+// Restore a backup or recover from the local voter (see managed_etcd/backup.h). Both return instructions for the
+// operator, one per line, and fail like init_cluster().
 Result<std::vector<std::string>> restore_cluster(const config::Config& config, const std::string& file);
 Result<std::vector<std::string>> recover_cluster(const config::Config& config);
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <filesystem>
 
-namespace hansa::server {
+namespace hansa::cli {
 
 int fail(const Error& error) {
   std::string text = error.message;
@@ -24,8 +24,8 @@ config::Config built_in_at(const std::string& root) {
   return config::built_in(std::filesystem::absolute(root).lexically_normal().string());
 }
 
-Result<std::unique_ptr<ServerLog>> quiet_log(io::Clock& clock) {
-  return ServerLog::open(clock, {.level = LogLevel::warn, .file = {}, .text = true});
+Result<std::unique_ptr<server::ServerLog>> quiet_log(io::Clock& clock) {
+  return server::ServerLog::open(clock, {.level = LogLevel::warn, .file = {}, .text = true});
 }
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

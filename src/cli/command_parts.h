@@ -1,28 +1,28 @@
-// What the commands share: how they fail, which configuration they take, how they log.
+// Helpers shared by all commands: exit codes, error output, configuration loading and logging.
 #pragma once
 
 #include <memory>
 #include <string>
 
-#include "io/clock.h"
 #include "config/config.h"
+#include "io/clock.h"
 #include "server/log.h"
 
-namespace hansa::server {
+namespace hansa::cli {
 
 inline constexpr int command_failed = 1;
 inline constexpr int command_usage = 2;
 
-// Prints the error, one "hansa: " per line (a configuration may have several mistakes); returns command_failed.
+// Prints the error with "hansa: " before each of its lines and returns command_failed.
 int fail(const Error& error);
 
-// The configuration of this file; of none: the built-in one with the default state directory.
+// Loads `file`. If `file` is empty, returns the built-in configuration with the default state directory.
 Result<config::Config> load_or_default(const std::string& file);
 
-// The built-in configuration on another data directory.
+// Returns the built-in configuration with `root` as its data directory.
 config::Config built_in_at(const std::string& root);
 
-// The log of commands that end by themselves: text, warnings only, on standard error's terminal or file alike.
-Result<std::unique_ptr<ServerLog>> quiet_log(io::Clock& clock);
+// Opens the log for short-lived commands, which prints warnings and errors as text on standard output.
+Result<std::unique_ptr<server::ServerLog>> quiet_log(io::Clock& clock);
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

@@ -9,30 +9,31 @@
 #include <iostream>
 #include <span>
 
+#include "cli/backup_command.h"
+#include "cli/cluster_commands.h"
+#include "cli/command_parts.h"
+#include "cli/gc_command.h"
+#include "cli/help.h"
+#include "config/check.h"
+#include "config/key_table.h"
+#include "importer/import.h"
+#include "importer/originals.h"
 #include "io/asio/event_loops.h"
 #include "io/asio/posix_disk.h"
 #include "pki/cluster_directory.h"
 #include "server/application.h"
 #include "server/auth_settings.h"
-#include "cli/backup_command.h"
-#include "cli/cluster_commands.h"
-#include "cli/command_parts.h"
-#include "config/check.h"
-#include "config/key_table.h"
 #include "server/data_directory.h"
-#include "cli/gc_command.h"
-#include "importer/import.h"
-#include "importer/originals.h"
 #include "server/version.h"
 
-namespace hansa::server {
+namespace hansa::cli {
 namespace {
 
 constexpr int failed = command_failed;
 constexpr int usage = command_usage;
-constexpr std::uint64_t most_scrub_rate = 1'000'000;  // MiB a second
+constexpr std::uint64_t max_scrub_rate = 1'000'000;  // MiB per second.
 
-void announce(const Application& application) {
+void announce(const server::Application& application) {
   const auto& config = application.config();
   const std::string host = config.http.address + ":" + std::to_string(application.port());
   std::printf(
@@ -42,29 +43,31 @@ void announce(const Application& application) {
   std::fflush(stdout);
 }
 
-// Everybody on the machine may read the words of a process, and a join URL lets a machine in.
-void hide_tokens(std::span<char*> words) {
-  for (char* const word : words) {
-    const std::string_view text = word;
-    const auto mark = text.find('#');
-    if (text.find("hansa://") != std::string_view::npos && mark != std::string_view::npos) {
-      std::ranges::fill(std::span(word, text.size()).subspan(mark + 1), 'x');
+// Overwrites join tokens in argv. Any local user can read a process's arguments, and a token admits a machine to the
+// cluster.
+void hide_tokens(std::span<char*> arguments) {
+  for (char* const argument : arguments) {
+    const std::string_view text = argument;
+    const auto hash = text.find('#');
+    if (text.find("hansa://") != std::string_view::npos && hash != std::string_view::npos) {
+      std::ranges::fill(std::span(argument, text.size()).subspan(hash + 1), 'x');
     }
   }
 }
 
 int serve(const std::string& file, const std::string& join) {
-  block_signals();
+  server::block_signals();
   auto loaded = load_or_default(file);
   if (!loaded) return fail(loaded.error());
   const auto clock = io::asio::real_clock();
   const bool terminal = loaded->log_output.empty() && ::isatty(STDOUT_FILENO) == 1;
-  auto log = ServerLog::open(*clock, {.level = loaded->log_level, .file = loaded->log_output, .text = terminal});
+  auto log =
+      server::ServerLog::open(*clock, {.level = loaded->log_level, .file = loaded->log_output, .text = terminal});
   if (!log) return fail(log.error());
   const LogLevel level = loaded->log_level;
-  // Without a configuration the first line is for the person who typed the command.
+  // Without a configuration file, suppress startup logs so that the usage hint is the first line.
   if (file.empty()) (*log)->set_level(LogLevel::warn);
-  Application application(std::move(*loaded), *clock, **log, join);
+  server::Application application(std::move(*loaded), *clock, **log, join);
   const auto started = application.start();
   if (!started) {
     application.stop();
@@ -72,7 +75,7 @@ int serve(const std::string& file, const std::string& join) {
   }
   if (file.empty()) announce(application);
   (*log)->set_level(level);
-  (*log)->info("serving", {{"version", version},
+  (*log)->info("serving", {{"version", server::version},
                            {"address", application.config().http.address},
                            {"port", static_cast<int>(application.port())},
                            {"tls", application.config().http.tls.has_value()},
@@ -86,12 +89,12 @@ int verify(const std::string& file) {
   const auto loaded = config::load(file);
   if (!loaded) return fail(loaded.error());
   std::vector<std::string> warnings = loaded->warnings;
-  // On another machine than the server's its files may be missing.
+  // A missing file is only a warning, because verify may run on another machine than the server.
   if (const std::string& path = loaded->http.htpasswd; !path.empty()) {
-    const auto users = read_htpasswd(path);
+    const auto users = server::read_htpasswd(path);
     if (!users) warnings.push_back(users.error().message);
-    for (const auto& left_out : users ? users->warnings() : std::vector<std::string>()) {
-      warnings.push_back(path + ": " + left_out);
+    for (const auto& skipped : users ? users->warnings() : std::vector<std::string>()) {
+      warnings.push_back(path + ": " + skipped);
     }
   }
   for (const auto& warning : warnings) {
@@ -101,19 +104,20 @@ int verify(const std::string& file) {
   return 0;
 }
 
-// A member's images are in the cluster's metadata, which only a running member has.
-Result<void> refuse_member(io::Disk& disk, const config::Config& config) {
+// Offline commands cannot work on a cluster member, because its metadata is available only while it runs.
+Result<void> check_not_member(io::Disk& disk, const config::Config& config) {
   HANSA_TRY(const auto directory, pki::read_cluster_directory(disk, config.storage.root));
   if (!directory && !config.cluster.etcd) return {};
-  return make_error(ErrorCode::unsupported,
-                    "the data of a member of a cluster are worked on while it runs: hansa serve. It then takes in the "
-                    "OCI layouts in its own directory, and hansa scrub asks it; images elsewhere are pushed: skopeo sync");
+  return make_error(
+      ErrorCode::unsupported,
+      "this command needs a running server on a cluster member: start hansa serve. The server imports the OCI layouts "
+      "in its data directory and handles hansa scrub. To add images from elsewhere, push them (skopeo sync)");
 }
 
-// A node without a listener, for commands that work on a directory that no server uses.
+// A node without a listener, for commands that work on a data directory while no server runs.
 class OfflineNode {
  public:
-  explicit OfflineNode(ServerLog& log)
+  explicit OfflineNode(server::ServerLog& log)
       : clock_(io::asio::real_clock()),
         random_(io::asio::real_random()),
         disk_(io::asio::posix_disk()),
@@ -127,10 +131,10 @@ class OfflineNode {
   OfflineNode& operator=(const OfflineNode&) = delete;
 
   Result<void> start(const config::Config& config) {
-    node::Options options = node_options(config);
-    HANSA_CHECK(refuse_root(options.root));
-    HANSA_CHECK(refuse_own_names(options.root));
-    HANSA_CHECK(refuse_member(*disk_, config));
+    node::Options options = server::node_options(config);
+    HANSA_CHECK(server::check_not_root(options.root));
+    HANSA_CHECK(server::check_reserved_names(options.root));
+    HANSA_CHECK(check_not_member(*disk_, config));
     options.gc = false;
     options.scrub_interval = {};
     Result<std::unique_ptr<node::Node>> started = make_error(ErrorCode::internal, "the node did not start");
@@ -153,7 +157,7 @@ class OfflineNode {
   std::unique_ptr<io::Random> random_;
   std::unique_ptr<io::Disk> disk_;
   io::asio::EventLoops loops_;
-  ServerLog& log_;
+  server::ServerLog& log_;
   std::unique_ptr<node::Node> node_;
 };
 
@@ -172,27 +176,29 @@ int print_scrub(std::uint64_t checked, std::uint64_t bytes, const ScrubFindings&
   std::printf("%llu blobs checked (%llu bytes), %zu corrupt\n", static_cast<unsigned long long>(checked),
               static_cast<unsigned long long>(bytes), found.corrupt);
   if (found.corrupt > 0) {
-    std::printf("what is corrupt was moved to the directory \"quarantine\" and is not served; push it again to heal it\n");
+    std::printf(
+        "corrupt blobs were moved to the \"quarantine\" directory and are not served; push them again to repair "
+        "them\n");
   }
   if (found.unreadable > 0) {
-    std::printf("%zu cannot be read: the disk gives errors for them; look at its state, and replace it\n",
-                found.unreadable);
+    std::printf("%zu blobs are unreadable because of disk errors; check the disk and replace it\n", found.unreadable);
   }
   if (found.missing > 0) {
-    std::printf("%llu missing: images need them, and they have no file; push those images again to heal them\n",
-                static_cast<unsigned long long>(found.missing));
+    std::printf(
+        "%llu missing: images reference these blobs, but their files are gone; push the images again to repair them\n",
+        static_cast<unsigned long long>(found.missing));
   }
   if (found.unlisted > 0) {
-    std::printf("%llu directories and files could not be looked at; the log names them\n",
+    std::printf("%llu directories and files could not be listed; see the log for their paths\n",
                 static_cast<unsigned long long>(found.unlisted));
   }
   return found.corrupt + found.unreadable + found.missing + found.unlisted == 0 ? 0 : failed;
 }
 
-int scrub_offline(const config::Config& config, std::uint64_t rate, ServerLog& log) {
+int scrub_offline(const config::Config& config, std::uint64_t rate, server::ServerLog& log) {
   OfflineNode offline(log);
   if (const auto started = offline.start(config); !started) {
-    return fail(Error(started.error()).with_context("cannot open the data in " + config.storage.root));
+    return fail(Error(started.error()).with_context("failed to open the data directory " + config.storage.root));
   }
   Result<blob::ScrubReport> report = make_error(ErrorCode::internal, "the scrub did not run");
   io::asio::run_and_wait(offline.executor(), scrub_into(&offline.node(), rate, &report));
@@ -207,13 +213,13 @@ int scrub_offline(const config::Config& config, std::uint64_t rate, ServerLog& l
                       .unlisted = report->unlisted});
 }
 
-// The lines of the running server (see control.h) as a person reads them.
+// Prints the server's scrub response (see admin/admin_socket.h) and derives the exit code.
 struct ScrubLines {
   ScrubFindings found;
   bool done = false;
   int code = failed;
 
-  void take(std::string_view line) {
+  void handle_line(std::string_view line) {
     std::istringstream words{std::string(line)};
     std::string kind;
     words >> kind;
@@ -237,28 +243,28 @@ struct ScrubLines {
       code = print_scrub(checked, bytes, found);
     } else if (kind == "error") {
       done = true;
-      std::fprintf(stderr, "hansa: the running server says: %s\n", std::string(line.substr(6)).c_str());
+      std::fprintf(stderr, "hansa: server error: %s\n", std::string(line.substr(6)).c_str());
     } else if (kind == "progress" && ::isatty(STDERR_FILENO) == 1) {
       std::fprintf(stderr, "%s\n", std::string(line).c_str());
     }
   }
 };
 
-// `rate`: bytes a second; 0: any.
+// `rate` is in bytes per second. 0 means unlimited.
 int scrub(const std::string& file, std::uint64_t rate) {
   const auto config = load_or_default(file);
   if (!config) return fail(config.error());
   std::error_code ignored;
   if (!std::filesystem::is_directory(config->storage.root, ignored)) {
-    return fail(
-        make_error(ErrorCode::not_found, config->storage.root + ": there is no such directory, so nothing to check"));
+    return fail(make_error(ErrorCode::not_found, config->storage.root + ": no such directory; nothing to check"));
   }
   ScrubLines lines;
-  // A server of before this command had a rate knows it without one.
+  // Omit a zero rate, because older servers know the command only without one.
   const std::string command = rate == 0 ? "scrub" : "scrub " + std::to_string(rate);
-  const auto asked = ask_server(config->storage.root, command, [&lines](std::string_view line) { lines.take(line); });
+  const auto asked =
+      admin::send_command(config->storage.root, command, [&lines](std::string_view line) { lines.handle_line(line); });
   if (asked && lines.done) return lines.code;
-  if (asked) return fail(make_error(ErrorCode::disconnected, "the running server ended before the scrub did"));
+  if (asked) return fail(make_error(ErrorCode::disconnected, "the server stopped before the scrub finished"));
   if (asked.error().code != ErrorCode::not_found) return fail(asked.error());
   const auto clock = io::asio::real_clock();
   const auto log = quiet_log(*clock);
@@ -273,13 +279,13 @@ struct ImportArguments {
   std::string repository;
   bool copy = false;
   bool overwrite = false;
-  bool remove_originals = false;  // `source` is then the configuration
+  bool remove_originals = false;  // If set, `source` is the configuration file.
 };
 
 Result<config::Config> import_target(const ImportArguments& arguments) {
   if (arguments.root.empty()) return load_or_default(arguments.config);
   if (!arguments.config.empty()) {
-    return make_error(ErrorCode::invalid, "name either a configuration or --root, not both");
+    return make_error(ErrorCode::invalid, "give either a configuration file or --root, not both");
   }
   return built_in_at(arguments.root);
 }
@@ -288,12 +294,12 @@ int remove_originals_command(const std::string& file) {
   const auto config = config::load(file);
   if (!config) return fail(config.error());
   const std::string& root = config->storage.root;
-  if (const auto refused = refuse_root(root); !refused) return fail(refused.error());
-  const auto removed = remove_originals(*io::asio::posix_disk(), root);
+  if (const auto refused = server::check_not_root(root); !refused) return fail(refused.error());
+  const auto removed = importer::remove_originals(*io::asio::posix_disk(), root);
   if (!removed) return fail(removed.error());
-  for (const auto& left : removed->left) std::printf("left: %s\n", left.c_str());
-  std::printf("%zu files removed, and %zu OCI layouts whole; %s/%s tells what was not taken in\n", removed->files,
-              removed->layouts, root.c_str(), std::string(import_marker).c_str());
+  for (const auto& kept : removed->kept) std::printf("kept: %s\n", kept.c_str());
+  std::printf("removed %zu files and %zu complete OCI layouts; %s/%s lists what was not imported\n", removed->files,
+              removed->layouts, root.c_str(), std::string(importer::import_marker).c_str());
   return 0;
 }
 
@@ -310,56 +316,62 @@ int import_command(const ImportArguments& arguments) {
   if (auto started = offline.start(*config); !started) {
     Error error = std::move(started).error();
     if (error.code == ErrorCode::conflict) error.message += "; stop the server that uses this directory first";
-    return fail(std::move(error).with_context("cannot open the data in " + config->storage.root));
+    return fail(std::move(error).with_context("failed to open the data directory " + config->storage.root));
   }
   const bool in_place = source == config->storage.root;
-  ImportOptions options{.source = source,
-                        .repository = arguments.repository,
-                        .copy = arguments.copy,
-                        .overwrite = arguments.overwrite,
-                        .in_place = in_place};
+  importer::ImportOptions options{.source = source,
+                                  .repository = arguments.repository,
+                                  .copy = arguments.copy,
+                                  .overwrite = arguments.overwrite,
+                                  .in_place = in_place};
   if (in_place) {
-    const auto first = begin_import(source, offline.node().status().repositories > 0);
+    const auto first = importer::begin_import(source, offline.node().status().repositories > 0);
     if (!first) return fail(first.error());
     options.overwrite = options.overwrite || *first;
   }
-  const auto report = import_layouts(offline.node().registry(), offline.executor(), options, **log);
+  const auto report = importer::import_layouts(offline.node().registry(), offline.executor(), options, **log);
   if (!report) return fail(report.error());
-  if (in_place && report->passing == 0) {
-    if (const auto marked = write_import_marker(source, *report); !marked) return fail(marked.error());
+  if (in_place && report->transient_problems == 0) {
+    if (const auto marked = importer::write_import_marker(source, *report); !marked) return fail(marked.error());
   }
   for (const auto& problem : report->problems) std::fprintf(stderr, "hansa: not imported: %s\n", problem.c_str());
   std::printf("%zu repositories, %zu manifests, %zu tags, %zu blobs imported; %zu problems\n", report->repositories,
               report->manifests, report->tags, report->blobs, report->problems.size());
   if (report->unchanged > 0) {
-    std::printf("%zu were taken in before and have not changed since\n", report->unchanged);
+    std::printf("%zu layouts were imported earlier and are unchanged\n", report->unchanged);
   } else if (report->repositories == 0 && report->problems.empty()) {
-    return fail(
-        make_error(ErrorCode::not_found, source + ": there is no OCI layout in it (oci-layout and index.json)"));
+    return fail(make_error(ErrorCode::not_found,
+                           source + ": no OCI layout found (a directory with oci-layout and index.json)"));
   }
   return report->problems.empty() ? 0 : failed;
 }
 
-constexpr const char* examples = R"(Examples:
-  hansa serve                                   a registry for this machine: 127.0.0.1:5000
-  hansa serve config.json                       as the configuration says (zot's format, JSON or YAML)
-  hansa verify config.json                      is the configuration right?
-  hansa scrub config.json                       check every stored byte, also while the server runs
-  hansa gc config.json --dry-run                what would collection and retention remove now?
-  hansa backup /data/backup config.json         everything of now in a directory of its own, while the server runs
-  hansa import /var/lib/zot config.json         take in a root directory of zot
-  hansa import ./image --root /var/lib/hansa --name team/app)";
-
-// What CLI11 would only call a missing command.
+// Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
 std::optional<std::string> unknown_command(int argc, char** argv) {
   const std::vector<std::string> known{"serve",  "verify", "schema",  "scrub",   "gc",
                                        "backup", "import", "version", "cluster", "mirrors"};
   if (argc < 2 || argv[1][0] == '-' || std::ranges::find(known, argv[1]) != known.end()) return std::nullopt;
   const std::string near = config::nearest(argv[1], known);
-  const std::string hint = near.empty()
-                               ? "there are serve, verify, schema, scrub, gc, backup, import, version, cluster, mirrors"
-                               : "did you mean \"" + near + "\"?";
-  return "there is no command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
+  const std::string hint =
+      near.empty() ? "the commands are serve, verify, schema, scrub, gc, backup, import, version, cluster and mirrors"
+                   : "did you mean \"" + near + "\"?";
+  return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
+}
+
+CLI::App* add_import_command(CLI::App& app, ImportArguments& arguments) {
+  auto* command = app.add_subcommand("import", "Import a zot root directory or an OCI image layout");
+  command->footer(import_help);
+  command->add_option("SOURCE", arguments.source, "Directory that contains OCI layouts at any depth")->required();
+  auto* config = command->add_option("CONFIG", arguments.config, "Configuration file of the destination registry");
+  command->add_option("--root", arguments.root, "Data directory, instead of a configuration file");
+  command->add_option("--name", arguments.repository, "Repository for a single layout (default: its directory name)");
+  command->add_flag("--copy", arguments.copy, "Copy blobs instead of linking them, as needed across file systems");
+  command->add_flag("--overwrite", arguments.overwrite, "Replace existing tags that point to a different image");
+  command
+      ->add_flag("--remove-originals", arguments.remove_originals,
+                 "Delete the imported layouts from the data directory; the only argument is the configuration file")
+      ->excludes(config);
+  return command;
 }
 
 }  // namespace
@@ -370,7 +382,7 @@ int run_command_line(int argc, char** argv) {
     return usage;
   }
   CLI::App app("Hansa, an OCI registry", "hansa");
-  app.footer(examples);
+  app.footer(main_help);
   app.require_subcommand(1);
   std::string file;
   std::string join;
@@ -379,35 +391,25 @@ int run_command_line(int argc, char** argv) {
   GcArguments gc;
   BackupArguments backup;
   bool show_version = false;
-  app.add_flag("-v,--version", show_version, "print the version");
-  auto* serve_command = app.add_subcommand("serve", "run a registry");
-  serve_command->add_option("CONFIG", file,
-                            "configuration file; without one: 127.0.0.1:5000, data in the state directory");
-  serve_command->add_option("--join", join, "join the cluster of this URL, if this machine is in none yet")
+  app.add_flag("-v,--version", show_version, "Print the version");
+  auto* serve_command = app.add_subcommand("serve", "Run the registry")->footer(serve_help);
+  serve_command->add_option("CONFIG", file, "Configuration file in zot's format, JSON or YAML");
+  serve_command->add_option("--join", join, "Join URL of a cluster, used if this machine is not a member yet")
       ->envname("HANSA_JOIN");
-  auto* verify_command = app.add_subcommand("verify", "check a configuration");
-  verify_command->add_option("CONFIG", file, "configuration file")->required();
-  auto* schema_command = app.add_subcommand("schema", "print the JSON schema of configurations");
-  auto* scrub_command = app.add_subcommand("scrub", "check all stored bytes; asks the running server if there is one");
-  scrub_command->add_option("CONFIG", file, "configuration file of the registry");
+  auto* verify_command = app.add_subcommand("verify", "Check a configuration file")->footer(verify_help);
+  verify_command->add_option("CONFIG", file, "Configuration file")->required();
+  auto* schema_command =
+      app.add_subcommand("schema", "Print the JSON schema of the configuration")->footer(schema_help);
+  auto* scrub_command =
+      app.add_subcommand("scrub", "Verify all stored blobs against their digests")->footer(scrub_help);
+  scrub_command->add_option("CONFIG", file, "Configuration file of the registry");
   std::uint64_t scrub_rate = 0;
-  scrub_command->add_option("--rate", scrub_rate, "at most so many MiB a second (0: as fast as it goes)")
-      ->check(CLI::Range(std::uint64_t{0}, most_scrub_rate));
+  scrub_command->add_option("--rate", scrub_rate, "Maximum read rate in MiB per second (default 0: unlimited)")
+      ->check(CLI::Range(std::uint64_t{0}, max_scrub_rate));
   add_gc_command(app, gc);
   add_backup_command(app, backup);
-  auto* version_command = app.add_subcommand("version", "print the version");
-  auto* import = app.add_subcommand("import", "take in a root directory of zot, or an OCI layout, without copying");
-  import->add_option("SOURCE", arguments.source, "directory with OCI layouts, at any depth")->required();
-  auto* config =
-      import->add_option("CONFIG", arguments.config, "configuration file of the registry that takes them in");
-  import->add_option("--root", arguments.root, "data directory, instead of a configuration");
-  import->add_option("--name", arguments.repository, "repository of a single layout (default: the directory's name)");
-  import->add_flag("--copy", arguments.copy, "copy the bytes: for a source on another file system");
-  import->add_flag("--overwrite", arguments.overwrite, "replace tags that show another image in the registry");
-  import
-      ->add_flag("--remove-originals", arguments.remove_originals,
-                 "with a configuration only: remove the layouts that were taken in within its data directory")
-      ->excludes(config);
+  auto* version_command = app.add_subcommand("version", "Print the version")->footer("");
+  auto* import = add_import_command(app, arguments);
   auto* cluster_command = add_cluster_commands(app, cluster);
   try {
     const bool only_version =
@@ -429,10 +431,10 @@ int run_command_line(int argc, char** argv) {
   if (import->parsed()) return import_command(arguments);
   if (schema_command->parsed()) std::printf("%s", config::print_json_schema().c_str());
   if (version_command->parsed() || show_version) {
-    std::printf("hansa %s (distribution-spec %s)\n", std::string(version).c_str(),
+    std::printf("hansa %s (distribution-spec %s)\n", std::string(server::version).c_str(),
                 std::string(config::spec_version).c_str());
   }
   return 0;
 }
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

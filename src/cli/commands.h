@@ -1,9 +1,9 @@
-// The command line of `hansa`. Exit codes: 0 done, 1 it went wrong (the message says what and what to do), 2 the
-// command line is not understood.
+// The command line of `hansa`.
 #pragma once
 
-namespace hansa::server {
+namespace hansa::cli {
 
+// Runs one command and returns the exit code: 0 for success, 1 for failure, 2 for a usage error.
 int run_command_line(int argc, char** argv);
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

@@ -3,33 +3,34 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 
-#include "cli/command_parts.h"
 #include "admin/admin_socket.h"
+#include "cli/command_parts.h"
+#include "cli/help.h"
 
-namespace hansa::server {
+namespace hansa::cli {
 namespace {
 
-constexpr std::string_view told = "told ";
-constexpr std::string_view answered = "answer ";
-constexpr std::string_view refused = "error ";
+constexpr std::string_view detail_prefix = "told ";
+constexpr std::string_view answer_prefix = "answer ";
+constexpr std::string_view error_prefix = "error ";
 
-// The lines of the running server (see control.h) as a person reads them.
+// Prints the server's response (see admin/admin_socket.h) and derives the exit code.
 struct GcLines {
   bool done = false;
   int code = command_failed;
 
-  void take(std::string_view line) {
+  void handle_line(std::string_view line) {
     const auto print = [](std::FILE* to, const char* before, std::string_view text) {
       std::fprintf(to, "%s%.*s\n", before, static_cast<int>(text.size()), text.data());
     };
-    if (line.starts_with(told)) print(stdout, "", line.substr(told.size()));
-    if (line.starts_with(answered)) {
-      print(stdout, "", line.substr(answered.size()));
+    if (line.starts_with(detail_prefix)) print(stdout, "", line.substr(detail_prefix.size()));
+    if (line.starts_with(answer_prefix)) {
+      print(stdout, "", line.substr(answer_prefix.size()));
       done = true;
       code = 0;
     }
-    if (line.starts_with(refused)) {
-      print(stderr, "hansa: the running server says: ", line.substr(refused.size()));
+    if (line.starts_with(error_prefix)) {
+      print(stderr, "hansa: server error: ", line.substr(error_prefix.size()));
       done = true;
     }
   }
@@ -44,12 +45,13 @@ std::string request_of(const GcArguments& arguments) {
 }  // namespace
 
 void add_gc_command(CLI::App& app, GcArguments& arguments) {
-  auto* command = app.add_subcommand("gc", "collect what nothing needs now; asks the running server");
-  command->add_option("CONFIG", arguments.config, "configuration file of the registry");
-  auto* dry = command->add_flag("--dry-run", arguments.dry_run, "only tell what would be removed");
-  auto* undo =
-      command->add_flag("--undo", arguments.undo, "put back what collection and retention removed and still remember");
-  command->add_option("--repository", arguments.repository, "undo in this one alone")->needs(undo);
+  auto* command = app.add_subcommand("gc", "Run garbage collection and retention on the running server now");
+  command->footer(gc_help);
+  command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
+  auto* dry = command->add_flag("--dry-run", arguments.dry_run, "List what would be removed, without removing it");
+  auto* undo = command->add_flag("--undo", arguments.undo,
+                                 "Restore recently removed manifests and tags that are still recoverable");
+  command->add_option("--repository", arguments.repository, "Limit --undo to this repository")->needs(undo);
   dry->excludes(undo);
   arguments.command = command;
 }
@@ -58,13 +60,13 @@ int run_gc_command(const GcArguments& arguments) {
   const auto config = load_or_default(arguments.config);
   if (!config) return fail(config.error());
   GcLines lines;
-  const auto asked =
-      ask_server(config->storage.root, request_of(arguments), [&lines](std::string_view line) { lines.take(line); });
+  const auto asked = admin::send_command(config->storage.root, request_of(arguments),
+                                         [&lines](std::string_view line) { lines.handle_line(line); });
   if (asked && lines.done) return lines.code;
-  if (asked) return fail(make_error(ErrorCode::disconnected, "the running server ended before the collection did"));
+  if (asked) return fail(make_error(ErrorCode::disconnected, "the server stopped before garbage collection finished"));
   Error error = asked.error();
-  if (error.code == ErrorCode::not_found) error.message += "; collection is the work of a running one: hansa serve";
+  if (error.code == ErrorCode::not_found) error.message += "; garbage collection needs a running server (hansa serve)";
   return fail(error);
 }
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

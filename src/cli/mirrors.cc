@@ -6,10 +6,10 @@
 
 #include "oci/digest.h"
 
-namespace hansa::server {
+namespace hansa::cli {
 namespace {
 
-constexpr std::size_t max_name = 255;  // characters
+constexpr std::size_t max_name = 255;  // Characters.
 
 std::string host_of(const std::string& address) {
   const auto scheme = address.find("://");
@@ -20,7 +20,7 @@ bool is_plain(const std::string& address) {
   return !address.starts_with("https://");
 }
 
-// What may stand in a host name with a port and a path, and in a TOML string as it is.
+// Returns whether `name` has only characters of host[:port][/path], which need no escaping in TOML.
 bool is_name(std::string_view name) {
   const auto fits = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || std::string_view("-._:/[]").contains(c);
@@ -43,7 +43,8 @@ std::string podman_entry(const std::string& address) {
   return "location = \"" + host_of(address) + "\"\n" + (is_plain(address) ? "insecure = true\n" : "");
 }
 
-// The mirrors are asked first, in order, then the location: it stands last, so that each is asked once.
+// Clients try the mirrors in order and then the location. Using the last address as the location lists each member
+// once.
 std::string podman_file(const std::vector<std::string>& addresses, const std::string& name) {
   std::string out = "# /etc/containers/registries.conf.d/" + name.substr(0, name.find_first_of("/:")) +
                     ".conf\n[[registry]]\nprefix = \"" + name + "\"\n" + podman_entry(addresses.back());
@@ -56,23 +57,24 @@ std::string podman_file(const std::vector<std::string>& addresses, const std::st
 Result<MirrorFormat> parse_mirror_format(std::string_view text) {
   if (text == "containerd") return MirrorFormat::containerd;
   if (text == "podman") return MirrorFormat::podman;
-  return make_error(ErrorCode::invalid, "\"" + std::string(text) + "\" is no format; name containerd or podman");
+  return make_error(ErrorCode::invalid,
+                    "\"" + std::string(text) + "\" is not a known format; use containerd or podman");
 }
 
 Result<std::vector<std::string>> mirror_addresses(const std::string& status, const std::string& client) {
   const auto json = nlohmann::json::parse(status, nullptr, false);
   if (!json.is_object() || !json.contains("members") || !json["members"].is_array()) {
-    return make_error(ErrorCode::corrupt, "the server's list of members cannot be understood");
+    return make_error(ErrorCode::corrupt, "the server returned a malformed member list");
   }
-  std::vector<std::tuple<bool, std::string, std::string>> ranked;  // away, order, address
+  std::vector<std::tuple<bool, std::string, std::string>> ranked;  // (dead, sort key, URL)
   for (const auto& member : json["members"]) {
     if (!member.is_object() || member.value("state", "") != "active") continue;
     const std::string url = member.value("url", "");
     if (url.empty()) continue;
     const std::string id = member.value("id", "");
-    const std::string drawn =
+    const std::string sort_key =
         client.empty() ? id : oci::Digest::compute(oci::Algorithm::sha256, as_bytes(client + "\n" + id)).hex();
-    ranked.emplace_back(!member.value("alive", false), drawn, url);
+    ranked.emplace_back(!member.value("alive", false), sort_key, url);
   }
   std::ranges::sort(ranked);
   if (ranked.empty()) {
@@ -81,19 +83,20 @@ Result<std::vector<std::string>> mirror_addresses(const std::string& status, con
         "no active member has an address for clients; set cluster.node.url (a single node needs no mirrors)");
   }
   std::vector<std::string> out;
-  for (auto& [away, drawn, url] : ranked) out.push_back(std::move(url));
+  for (auto& [dead, sort_key, url] : ranked) out.push_back(std::move(url));
   return out;
 }
 
 Result<std::string> mirror_file(MirrorFormat format, const std::vector<std::string>& addresses, std::string name) {
-  if (addresses.empty()) return make_error(ErrorCode::unavailable, "there is no member");
+  if (addresses.empty()) return make_error(ErrorCode::unavailable, "the cluster has no members");
   if (name.empty()) name = host_of(addresses.front());
   for (const auto& text : {name, host_of(addresses.front())}) {
     if (!is_name(text)) {
-      return make_error(ErrorCode::invalid, "\"" + text + "\" is no name of a registry; it must be host[:port][/path]");
+      return make_error(ErrorCode::invalid,
+                        "\"" + text + "\" is not a valid registry name; it must be host[:port][/path]");
     }
   }
   return format == MirrorFormat::containerd ? containerd_file(addresses, name) : podman_file(addresses, name);
 }
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

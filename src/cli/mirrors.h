@@ -1,7 +1,7 @@
-// Files for clients that choose among the members themselves: containerd's hosts.toml, podman's and skopeo's
-// registries.conf. Such a client needs no load balancer, and goes on when the member that it asked is away.
+// Generates client configuration files that list all members: hosts.toml for containerd, and registries.conf for podman
+// and skopeo. A client with such a file needs no load balancer and fails over to the next member by itself.
 //
-// Pure. Formats: containerd docs/hosts.md; containers-registries.conf(5).
+// The functions do no I/O. The formats are defined in containerd's docs/hosts.md and in containers-registries.conf(5).
 #pragma once
 
 #include <cstdint>
@@ -10,19 +10,19 @@
 
 #include "base/result.h"
 
-namespace hansa::server {
+namespace hansa::cli {
 
 enum class MirrorFormat : std::uint8_t { containerd, podman };
-// invalid: neither "containerd" nor "podman".
+// Fails with ErrorCode::invalid unless `text` is "containerd" or "podman".
 Result<MirrorFormat> parse_mirror_format(std::string_view text);
 
-// The addresses of those that take clients, from a cluster's status (see cluster/status/status.h): the living first, in an
-// order that is `client`'s own, so that many machines do not all ask the same member first. unavailable: nobody is
-// left; corrupt: this is no status.
+// Returns the URLs of the active members in `status` (see cluster/status/status.h), live members first. The order
+// depends on `client`, so that different machines prefer different members. Fails with ErrorCode::unavailable if no
+// member qualifies, and with ErrorCode::corrupt if `status` is malformed.
 Result<std::vector<std::string>> mirror_addresses(const std::string& status, const std::string& client);
 
-// `name`: under which images are known ("registry.example"); empty: the first address's host and port. invalid: a name
-// that is none.
+// Returns the file's content. `name` is the registry name in image references, such as "registry.example". If it is
+// empty, the first address's host and port are used. Fails with ErrorCode::invalid if the name is malformed.
 Result<std::string> mirror_file(MirrorFormat format, const std::vector<std::string>& addresses, std::string name);
 
-}  // namespace hansa::server
+}  // namespace hansa::cli

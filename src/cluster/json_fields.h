@@ -1,4 +1,5 @@
-// Fields of what members say to each other: one that is absent or of another type is no field. `json` is an object.
+// Accessors for the fields of JSON messages between members. A field of the wrong type is treated as absent. `json`
+// must be an object.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ inline std::optional<std::uint64_t> number_in(const nlohmann::json& json, const 
   return field->get<std::uint64_t>();
 }
 
-// Absent: false.
+// Returns false if the field is absent.
 inline bool flag_in(const nlohmann::json& json, const char* name) {
   const auto field = json.find(name);
   return field != json.end() && field->is_boolean() && field->get<bool>();

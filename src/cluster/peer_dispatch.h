@@ -1,24 +1,31 @@
-// PeerDispatch: which part of a node answers which verb of the peer protocol. Rooms register their verbs while the node
-// is put together; after that it is immutable and safe from any thread. An unknown verb is `unsupported`, so that an
-// older member can say what it lacks.
+// PeerDispatch routes each request of the peer protocol to the handler of its verb. An unknown verb fails with
+// ErrorCode::unsupported, so a newer member can detect what an older one does not implement.
 //
-// Verbs (arguments and results are compact JSON; {..}: fields):
-//   ping            {}                                            -> {node, boot}
-//   blob.get        {digest, offset, background, distance}        -> {size, distance} + body from offset to the end
-//                   background: too_many rather than a wait; distance: one that still grows will do, so far from whole
-//   blob.put        {digest, size} + body                         -> {node, disk, tick}   a receipt (H1)
-//   blob.receipt    {digest}                                      -> {node, disk, tick}   not_found: it lacks the blob
-//   relay.append    {id, algorithm, term, keep, offset} + body    -> {size}   bytes of an upload, not named yet
-//                   conflict: another member has taken the upload up since
-//   relay.finish    {id, digest, size}                            -> {node, disk, tick}
-//   relay.drop      {id}                                          -> {size}
-//   manifest.find   {repository, reference}                       -> {digest, mediaType, size}, after its own barrier
-//   upload.status | upload.append | upload.finish | upload.cancel
-//                   {user, repository, session, first?, last?, digest?} + body -> {received}, or {elsewhere}: a member
-//   upload.find     {user, repository, session}                   -> {term, open, received}   what is here of it
-//   view.copy       {}                                            -> {revision} + a SQLite file
-//   view.part       {after, to, head, revision, sums}             -> {head, revision, sums}, see node/view_exchange.h
-// A peer's blob.get never fetches onward (trap T9), and receiving from a peer waits for nothing remote (T8).
+// Arguments and results are compact JSON objects with the following fields ("?" means optional):
+//
+//   ping            {} -> {node, boot, sending, leaving}
+//   blob.get        {digest, offset, background, distance} -> {size, distance} + the bytes from `offset` on
+//                   See GetOptions in replication/blob_wire.h. The handler never starts a fetch of its own (T9).
+//   blob.put        {digest, size} + body -> {node, disk, tick}
+//                   The result is a receipt (H1). The handler never waits for a third node (T8).
+//   blob.receipt    {digest} -> {node, disk, tick}
+//                   Fails with not_found if the peer does not have the blob.
+//   relay.append    {id, algorithm, term, keep, offset} + body -> {size}
+//                   Carries bytes of an unfinished upload. Fails with conflict if another member has taken it over.
+//   relay.finish    {id, digest, size} -> {node, disk, tick}
+//   relay.drop      {id} -> {size}
+//   manifest.find   {repository, reference} -> {digest, mediaType, size}
+//                   The peer runs a barrier of its own before the lookup.
+//   upload.status, upload.append, upload.finish, upload.cancel
+//                   {user, repository, session, first?, last?, digest?} + body -> {received} or {elsewhere}
+//                   `elsewhere` is the id of the member to try instead.
+//   upload.find     {user, repository, session} -> {term, open, received}
+//                   Reports what the peer has of the upload.
+//   view.copy       {} -> {revision} + a SQLite file
+//   view.part       {after, to, head, revision, sums} -> {head, revision, sums}
+//                   See node/view_exchange.h.
+//
+// Thread safety: call on() only while the node is being set up. After that, handle() may be called from any thread.
 #pragma once
 
 #include <map>
@@ -35,7 +42,7 @@ class PeerDispatch {
   io::Task<Result<io::PeerResponse>> handle(io::NodeId from, io::PeerRequest request) const {
     const auto known = handlers_.find(request.verb);
     if (known == handlers_.end()) {
-      co_return make_error(ErrorCode::unsupported, "this member does not know the peer verb " + request.verb);
+      co_return make_error(ErrorCode::unsupported, "this member does not support the peer verb " + request.verb);
     }
     co_return co_await known->second(std::move(from), std::move(request));
   }

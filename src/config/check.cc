@@ -32,7 +32,7 @@ std::string shown(const Value& value) {
   return value.text;
 }
 
-// Where else in the table a key of this name stands.
+// Returns the path of a key with this name elsewhere in the table, or an empty string.
 std::string known_elsewhere(std::string_view key) {
   for (const Key* row : key_table()) {
     const std::size_t dot = row->path.rfind('.');
@@ -42,14 +42,14 @@ std::string known_elsewhere(std::string_view key) {
   return {};
 }
 
-// Switched off by its own "enable": false.
+// Returns whether `value` is an object with "enable": false.
 bool switched_off(const Value& value) {
   const Value* enable = value.kind == Value::Kind::map ? value.find("enable") : nullptr;
   return enable != nullptr && enable->scalar() && parse_bool(enable->text) == false;
 }
 
-// A value of something that is not built, but asks for nothing.
-bool asks_for_nothing(const Value& value, const Key& key) {
+// Returns whether `value` leaves a feature turned off, so that it is acceptable for an unimplemented key.
+bool is_disabled(const Value& value, const Key& key) {
   if (value.kind == Value::Kind::null || switched_off(value)) return true;
   if (value.kind == Value::Kind::list) return value.items.empty() && key.path != "cluster.members";
   const bool empty_map = value.kind == Value::Kind::map && key.type == Type::map && value.fields.empty();
@@ -82,11 +82,11 @@ class Checker {
   }
 
  private:
-  // `quiet`: something around it is switched off or reported already, so only unknown keys and types matter.
+  // If `quiet` is set, a parent is disabled or already reported, so only unknown keys and wrong types are reported.
   Value any(const Value& value, const Schema& schema, const std::string& path, bool quiet) {
     const Key& key = *schema.key;
-    if (!quiet && key.state == State::not_built && !asks_for_nothing(value, key)) {
-      problems_.error(path, "not built yet; remove it" + off_switch(schema) + beware(path));
+    if (!quiet && key.state == State::not_built && !is_disabled(value, key)) {
+      problems_.error(path, "not implemented yet; remove it" + off_switch(schema) + access_warning(path));
       quiet = true;
     }
     if (!quiet && key.state == State::ignored) problems_.warn(path, "has no effect: " + std::string(key.help));
@@ -105,12 +105,13 @@ class Checker {
     return schema.children.contains("enable") ? " or set \"enable\": false" : std::string();
   }
 
-  // What was meant to keep people out must not let them in by its absence.
-  static std::string beware(const std::string& path) {
+  // Returns a warning for keys whose removal would grant more access than the operator intended.
+  static std::string access_warning(const std::string& path) {
     if (path.starts_with("http.auth.")) {
-      return ", and let people log in by http.auth.htpasswd: without any login everybody may read, push and delete";
+      return ", and use http.auth.htpasswd instead, because without authentication any client can read, push and "
+             "delete";
     }
-    if (path.ends_with(".conditions")) return " together with its whole policy, which would else hold always";
+    if (path.ends_with(".conditions")) return " together with its whole policy, which would otherwise always apply";
     return {};
   }
 
@@ -125,7 +126,8 @@ class Checker {
     Value out = map_value();
     for (const auto& [name, field] : value.fields) {
       const std::string place = path + "." + name;
-      if (!expect_map(field, place)) continue;  // null too: what was meant may be nobody's rights, or everybody's
+      // Reject null too, because it could mean either no access or full access.
+      if (!expect_map(field, place)) continue;
       out.fields.push_back({lower(name), object(field, element, place, quiet)});
     }
     return out;
@@ -150,7 +152,7 @@ class Checker {
       if (item.scalar()) {
         out.items.push_back(text_value(item.text));
       } else {
-        problems_.error(path, "must be a list of texts, not " + shown(item));
+        problems_.error(path, "must be a list of strings, not " + shown(item));
       }
     }
     return out;
@@ -184,9 +186,9 @@ class Checker {
     if (!near.empty()) {
       what += "; did you mean \"" + near + "\"?";
     } else if (!elsewhere.empty()) {
-      what += " here; the key of this name is " + elsewhere;
+      what += " here; a key with this name exists at " + elsewhere;
     } else {
-      what += "; known here are:";
+      what += "; valid keys here are:";
       for (const auto& sibling : siblings) what += " " + sibling;
     }
     problems_.error(join(path, name), what);
@@ -207,7 +209,7 @@ void Problems::warn(std::string_view key, std::string_view what) {
 
 std::string nearest(std::string_view key, const std::vector<std::string>& known) {
   std::string best;
-  std::size_t least = std::max<std::size_t>(2, key.size() / 3) + 1;  // more changes than this are another word
+  std::size_t least = std::max<std::size_t>(2, key.size() / 3) + 1;  // A larger distance is not a misspelling.
   for (const auto& candidate : known) {
     const std::size_t distance = edit_distance(key, candidate);
     if (distance < least && distance < candidate.size()) {

@@ -1,4 +1,4 @@
-// check(): a file's tree against the key table. Every mistake is collected, so that one run names all of them.
+// Validates a parsed configuration against the key table. It collects all problems, so that one run reports them all.
 #pragma once
 
 #include <string>
@@ -11,18 +11,18 @@
 namespace hansa::config {
 
 struct Problems {
-  std::vector<std::string> errors;    // each names its key and says what to do
-  std::vector<std::string> warnings;  // what is accepted without effect
+  std::vector<std::string> errors;    // Each message names its key and the remedy.
+  std::vector<std::string> warnings;  // Settings that are accepted but have no effect.
 
   void error(std::string_view key, std::string_view what);
   void warn(std::string_view key, std::string_view what);
 };
 
-// The tree with the table's spelling of keys and plain scalars (booleans "true" or "false"). Keys of maps are in lower
-// case. What is wrong is in `problems` and left out of the tree.
+// Returns a normalized tree: keys are spelled as in the table, map keys are lower case, and booleans are "true" or
+// "false". Invalid values are reported in `problems` and omitted.
 Value check(const Value& file, const Schema& schema, Problems& problems);
 
-// The nearest of `known`, if one is near enough to be what was meant; else empty.
+// Returns the entry of `known` that `key` is probably a misspelling of, or an empty string.
 std::string nearest(std::string_view key, const std::vector<std::string>& known);
 
 }  // namespace hansa::config

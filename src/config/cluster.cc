@@ -20,18 +20,18 @@ bool is_address(const std::string& host) {
   return host.contains(':') || host == "localhost" || ::inet_pton(AF_INET, host.c_str(), &four) == 1;
 }
 
-// An address of IPv6 has brackets only beside a port.
+// An IPv6 address has brackets only when a port follows.
 std::string without_brackets(const std::string& host) {
   return host.starts_with('[') && host.ends_with(']') ? host.substr(1, host.size() - 2) : host;
 }
 
-// The address to listen on, if this is how others reach the machine. A name is no address to bind to: etcd refuses it,
-// and here it may stand for 127.0.1.1.
+// Returns the bind address for an advertised host. For a host name it binds to all addresses, because etcd rejects
+// names and the name may resolve to 127.0.1.1 locally.
 std::string listen_at(const std::string& host) {
   return is_address(host) ? without_brackets(host) : "0.0.0.0";
 }
 
-std::optional<ClusterTls> read_tls(const Reader& in, const std::string& path, Problems& problems) {
+std::optional<ClusterTls> read_cluster_tls(const Reader& in, const std::string& path, Problems& problems) {
   if (!in.has(path)) return std::nullopt;
   ClusterTls tls{
       .certificate = in.text(path + ".cert"), .key = in.text(path + ".key"), .ca = in.text(path + ".cacert")};
@@ -41,7 +41,7 @@ std::optional<ClusterTls> read_tls(const Reader& in, const std::string& path, Pr
   return tls;
 }
 
-std::uint16_t read_port(const Reader& in, const std::string& path, Problems& problems) {
+std::uint16_t read_etcd_port(const Reader& in, const std::string& path, Problems& problems) {
   const std::int64_t port = in.integer(path);
   if (port > 0 && port <= highest_port) return static_cast<std::uint16_t>(port);
   problems.error(path, "must be a number from 1 to 65535");
@@ -56,14 +56,14 @@ std::uint64_t read_quota(const Reader& in, const std::string& path, Problems& pr
   return static_cast<std::uint64_t>(least);
 }
 
-// An address may be logged; what is secret has keys of its own.
+// Rejects credentials in an endpoint, because endpoints are logged.
 void check_endpoint(const std::string& path, std::string_view endpoint, Problems& problems) {
   const std::size_t scheme = endpoint.find("://");
   if (scheme != std::string_view::npos) endpoint.remove_prefix(scheme + 3);
-  const std::size_t at = endpoint.rfind('@');  // also behind a '/': a password may have one
+  const std::size_t at = endpoint.rfind('@');  // Search past any '/', which a password may contain.
   if (at == std::string_view::npos) return;
-  problems.error(path, "has a user in the address of \"" + std::string(endpoint.substr(at + 1)) +
-                           "\"; put the name into username and the password into password");
+  problems.error(path, "contains credentials in the address of \"" + std::string(endpoint.substr(at + 1)) +
+                           "\"; use the keys username and password instead");
 }
 
 void read_etcd(const Reader& in, Cluster& out, Problems& problems) {
@@ -71,14 +71,14 @@ void read_etcd(const Reader& in, Cluster& out, Problems& problems) {
   if (!in.has(base)) return;
   ClusterEtcd etcd;
   etcd.endpoints = in.texts(base + ".endpoints");
-  if (etcd.endpoints.empty()) problems.error(base + ".endpoints", "is missing; name etcd's client addresses");
+  if (etcd.endpoints.empty()) problems.error(base + ".endpoints", "is missing; list etcd's client addresses");
   for (const auto& endpoint : etcd.endpoints) check_endpoint(base + ".endpoints", endpoint, problems);
   etcd.prefix = in.text(base + ".prefix");
   if (!etcd.prefix.ends_with('/')) etcd.prefix += '/';
   etcd.user = in.text(base + ".username");
   etcd.password = in.text(base + ".password");
   etcd.quota = read_quota(in, base + ".quota", problems);
-  etcd.tls = read_tls(in, base + ".tls", problems);
+  etcd.tls = read_cluster_tls(in, base + ".tls", problems);
   out.etcd = std::move(etcd);
 }
 
@@ -87,8 +87,8 @@ void read_managed(const Reader& in, Cluster& out, Problems& problems) {
   ClusterManaged& managed = out.managed;
   managed.binary = in.text(base + ".binary");
   managed.data_dir = in.text(base + ".dataDir");
-  managed.client_port = read_port(in, base + ".clientPort", problems);
-  managed.peer_port = read_port(in, base + ".peerPort", problems);
+  managed.client_port = read_etcd_port(in, base + ".clientPort", problems);
+  managed.peer_port = read_etcd_port(in, base + ".peerPort", problems);
   if (managed.client_port == managed.peer_port) problems.error(base + ".peerPort", "must differ from clientPort");
   const std::int64_t voters = in.integer(base + ".voters");
   if (voters != 3 && voters != 5) problems.error(base + ".voters", "must be 3 or 5");
@@ -97,7 +97,7 @@ void read_managed(const Reader& in, Cluster& out, Problems& problems) {
   managed.snapshot_interval = in.duration(base + ".snapshotInterval");
   if (managed.snapshot_interval < io::Duration::zero()) problems.error(base + ".snapshotInterval", "is negative");
   if (in.has(base) && out.etcd) {
-    problems.error("cluster.metadata", "has both etcd and managed; keep the one that holds the metadata");
+    problems.error("cluster.metadata", "has both etcd and managed; remove one of them");
   }
 }
 
@@ -112,23 +112,23 @@ void read_route(const Reader& in, Cluster& out, Problems& problems) {
   }
 }
 
-void read_limits(const Reader& in, Cluster& out, Problems& problems) {
-  // Less would stop a copy for longer than its source is waited for.
-  constexpr std::int64_t least_rate = MiB;
-  constexpr std::int64_t most_fills = 64;
-  const std::int64_t rate = in.integer("cluster.limits.fillRate");
-  if (rate != 0 && rate < least_rate) {
-    problems.error("cluster.limits.fillRate", "must be 0 (no limit) or at least " + std::to_string(least_rate) +
-                                                  " bytes a second, not " + std::to_string(rate));
+void read_backfill_limits(const Reader& in, Cluster& out, Problems& problems) {
+  // A lower rate would pause a transfer for longer than its stall timeout.
+  constexpr std::int64_t min_rate = MiB;
+  constexpr std::int64_t max_concurrency = 64;
+  const std::int64_t rate = in.integer("cluster.limits.backfillRate");
+  if (rate != 0 && rate < min_rate) {
+    problems.error("cluster.limits.backfillRate", "must be 0 (no limit) or at least " + std::to_string(min_rate) +
+                                                      " bytes per second, not " + std::to_string(rate));
   } else {
-    out.fill_rate = static_cast<std::uint64_t>(rate);
+    out.backfill_rate = static_cast<std::uint64_t>(rate);
   }
-  const std::int64_t fills = in.integer("cluster.limits.fills");
-  if (fills < 1 || fills > most_fills) {
-    problems.error("cluster.limits.fills",
-                   "must be 1 to " + std::to_string(most_fills) + ", not " + std::to_string(fills));
+  const std::int64_t backfill_concurrency = in.integer("cluster.limits.backfillConcurrency");
+  if (backfill_concurrency < 1 || backfill_concurrency > max_concurrency) {
+    problems.error("cluster.limits.backfillConcurrency",
+                   "must be 1 to " + std::to_string(max_concurrency) + ", not " + std::to_string(backfill_concurrency));
   } else {
-    out.fills = static_cast<std::size_t>(fills);
+    out.backfill_concurrency = static_cast<std::size_t>(backfill_concurrency);
   }
 }
 
@@ -138,17 +138,17 @@ void read_members(const Reader& in, Cluster& out, Problems& problems) {
   for (const auto& member : out.members) {
     if (!parse_host_port(member)) problems.error("cluster.members", "\"" + member + "\" must be host:port");
   }
-  if (in.has("cluster.members") && out.members.empty()) problems.error("cluster.members", "names nobody");
+  if (in.has("cluster.members") && out.members.empty()) problems.error("cluster.members", "must not be empty");
   if (!out.hash_key.empty() && out.hash_key.size() != hash_key_bytes) {
     problems.error("cluster.hashKey", "must have exactly 16 characters, the same on all members");
   }
   if (out.hash_key == "loremipsumdolors") {
     problems.warn("cluster.hashKey",
-                  "is the one of zot's examples, which everybody knows, and here members prove by it "
-                  "who they are; choose another (openssl rand -hex 8)");
+                  "is the publicly known key from zot's examples, but members use it to authenticate each other; "
+                  "choose another (openssl rand -hex 8)");
   }
   if (!out.members.empty() && out.hash_key.empty() && !out.tls) {
-    problems.error("cluster.hashKey", "is missing; members prove to each other who they are by it, or by cluster.tls");
+    problems.error("cluster.hashKey", "is missing; members need it or cluster.tls to authenticate each other");
   }
 }
 
@@ -182,8 +182,9 @@ Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& pr
   const std::string url = in.text("cluster.node.url");
   if (!url.empty()) out.url = url;
   if (!out.url.starts_with("http://") && !out.url.starts_with("https://")) {
-    problems.error("cluster.node.url", "must be where clients reach this node, http(s)://host:port; http.address " +
-                                           http.address + " does not say it");
+    problems.error("cluster.node.url",
+                   "must be this node's URL for clients, http(s)://host:port; it cannot be derived from http.address " +
+                       http.address);
   } else if (!url.empty()) {
     const std::string host_port = url.substr(url.find("//") + 2);
     const auto parsed = parse_host_port(host_port);
@@ -194,24 +195,24 @@ Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& pr
   if (in.has("cluster.node.peer")) out.peer = in.text("cluster.node.peer");
   const auto peer = parse_host_port(out.peer);
   if (!peer) {
-    problems.error("cluster.node.peer", "must be where the other members reach this node, host:port");
+    problems.error("cluster.node.peer", "must be this node's address for other members, host:port");
   } else {
     out.listen = listen_at(peer->host);
   }
   if (in.has("cluster.node.listen")) {
     const std::string listen = in.text("cluster.node.listen");
     out.listen = without_brackets(listen);
-    // Only the etcd that Hansa keeps needs an address.
+    // Only the managed etcd requires an IP address.
     if (!in.has("cluster.metadata.etcd") && !listen.empty() && !is_address(listen)) {
       problems.error("cluster.node.listen", "must be an IP address of this machine, not \"" + listen + "\"");
     }
   }
-  out.tls = read_tls(in, "cluster.tls", problems);
+  out.tls = read_cluster_tls(in, "cluster.tls", problems);
   read_etcd(in, out, problems);
   read_managed(in, out, problems);
   read_members(in, out, problems);
   read_route(in, out, problems);
-  read_limits(in, out, problems);
+  read_backfill_limits(in, out, problems);
   out.max_staleness = in.duration("cluster.maxStaleness");
   if (out.max_staleness < io::Duration::zero()) problems.error("cluster.maxStaleness", "must not be negative");
   out.stop_delay = in.duration("cluster.stopDelay");

@@ -1,5 +1,5 @@
-// The part "cluster" of a configuration. A node takes part in a cluster if its configuration says so or if its data
-// directory holds <root>/cluster (made by `hansa cluster init` or by a join).
+// The "cluster" section of the configuration. A node is a cluster member if the section names an external etcd, or if
+// its data directory contains <root>/cluster, which `hansa cluster init` or a join creates.
 #pragma once
 
 #include <cstdint>
@@ -8,55 +8,57 @@
 #include <vector>
 
 #include "cluster/routing/route.h"
-#include "io/time.h"
 #include "config/check.h"
 #include "config/reader.h"
+#include "io/time.h"
 
 namespace hansa::config {
 
 struct ClusterTls {
-  std::string certificate;  // PEM files
+  std::string certificate;  // Paths of PEM files.
   std::string key;
   std::string ca;
   bool operator==(const ClusterTls&) const = default;
 };
 
+// An external etcd that the operator runs.
 struct ClusterEtcd {
   std::vector<std::string> endpoints;
-  std::string prefix = "hansa/";  // ends with '/'
+  std::string prefix = "hansa/";  // Always ends with '/'.
   std::string user;
   std::string password;
-  std::uint64_t quota = 2ULL * 1024 * 1024 * 1024;  // bytes
+  std::uint64_t quota = 2ULL * 1024 * 1024 * 1024;  // Bytes.
   std::optional<ClusterTls> tls;
   bool operator==(const ClusterEtcd&) const = default;
 };
 
+// The etcd that Hansa runs itself.
 struct ClusterManaged {
   std::string binary = "/usr/bin/etcd";
-  std::string data_dir;  // empty: <root>/etcd
+  std::string data_dir;  // Empty means <root>/etcd.
   std::uint16_t client_port = 5379;
   std::uint16_t peer_port = 5380;
   std::size_t voters = 3;
-  std::uint64_t quota = 2ULL * 1024 * 1024 * 1024;  // bytes
+  std::uint64_t quota = 2ULL * 1024 * 1024 * 1024;  // Bytes.
   io::Duration snapshot_interval = std::chrono::hours(1);
   bool operator==(const ClusterManaged&) const = default;
 };
 
 struct Cluster {
-  bool configured = false;  // the file has "cluster"
-  std::string url;          // where clients reach this node
-  std::string peer;         // where members reach it, host:port
-  std::string listen;       // address of the peers' listener; its port is that of `peer`
+  bool configured = false;  // Whether the file has a "cluster" section.
+  std::string url;          // This node's URL for clients.
+  std::string peer;         // This node's host:port for other members.
+  std::string listen;       // Bind address of the peer listener, which uses the port of `peer`.
   std::optional<ClusterEtcd> etcd;
   ClusterManaged managed;
-  std::vector<std::string> members;  // host:port of the members' HTTP ports, as zot writes them
+  std::vector<std::string> members;  // The members' HTTP addresses as host:port, as in zot.
   std::string hash_key;
   std::optional<ClusterTls> tls;
   io::Duration max_staleness = std::chrono::hours(1);
   cluster::Route route = cluster::Route::redirect;
-  std::uint64_t fill_rate = 0;                        // bytes a second for copies that nobody waits for; 0: no limit
-  std::size_t fills = 4;                              // such copies at a time
-  io::Duration stop_delay = std::chrono::seconds(5);  // balancers see /readyz fail before anything is refused
+  std::uint64_t backfill_rate = 0;                    // Bytes per second. 0 means unlimited.
+  std::size_t backfill_concurrency = 4;               // Concurrent backfill transfers.
+  io::Duration stop_delay = std::chrono::seconds(5);  // Time for load balancers to see /readyz fail.
   bool operator==(const Cluster&) const = default;
 };
 
@@ -66,15 +68,16 @@ struct ClusterDefaults {
   bool tls = false;
 };
 
-// What a file without "cluster" has.
+// Returns the settings for a file without a "cluster" section.
 Cluster default_cluster(const ClusterDefaults& http);
 Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& problems);
 
-// "host:port" taken apart; an IPv6 host stands in brackets. nullopt: it is not that.
+// An IPv6 `host` keeps its brackets.
 struct HostPort {
   std::string host;
   std::uint16_t port = 0;
 };
+// Parses "host:port". Returns nullopt if `text` is malformed.
 std::optional<HostPort> parse_host_port(std::string_view text);
 
 }  // namespace hansa::config

@@ -8,7 +8,7 @@
 #include "config/check.h"
 #include "config/reader.h"
 #include "config/units.h"
-#include "maintenance/maintenance.h"
+#include "maintenance/options.h"
 
 namespace hansa::config {
 namespace {
@@ -17,7 +17,7 @@ Storage read_storage(const Reader& in, Problems& problems) {
   Storage out;
   const std::string root = in.text("storage.rootDirectory");
   if (root.empty()) {
-    problems.error("storage.rootDirectory", "is missing; name the directory that holds the data");
+    problems.error("storage.rootDirectory", "is missing; set it to the data directory");
   } else {
     out.root = std::filesystem::absolute(root).lexically_normal().string();
     while (out.root.size() > 1 && out.root.ends_with('/')) out.root.pop_back();
@@ -28,14 +28,14 @@ Storage read_storage(const Reader& in, Problems& problems) {
   out.verify_every = in.duration("storage.verifyEvery");
   for (const char* key : {"storage.gcDelay", "storage.gcInterval", "storage.verifyEvery"}) {
     if (in.duration(key) < io::Duration::zero()) problems.error(key, "must not be negative");
-    const bool of_gc = std::string_view(key) != "storage.verifyEvery";
-    if (!out.gc && of_gc && in.has(key) && in.duration(key) != io::Duration::zero()) {
+    const bool is_gc_key = std::string_view(key) != "storage.verifyEvery";
+    if (!out.gc && is_gc_key && in.has(key) && in.duration(key) != io::Duration::zero()) {
       problems.warn(key, "has no effect while storage.gc is false");
     }
   }
   if (out.gc && out.gc_interval == io::Duration::zero()) {
     problems.error("storage.gcInterval",
-                   "0 (collect once) is not built yet; use a duration, or set storage.gc to false");
+                   "0 (collect once) is not implemented yet; use a duration, or set storage.gc to false");
   }
   out.retention = read_retention(in, out.gc_delay, problems);
   const std::pair<const char*, io::Duration> graces[] = {{"storage.gcDelay", out.gc_delay},
@@ -72,7 +72,7 @@ void check_client_certificates(const Reader& in, const Http& http, Problems& pro
                        attribute == "rfc822name" || attribute == "uri" || attribute == "url" ||
                        attribute == "dnsname" || attribute == "dns";
     problems.error("http.auth.mtls.identityAttributes",
-                   "\"" + name + "\" is " + (known ? "not built yet" : "unknown") + "; use CommonName");
+                   "\"" + name + "\" is " + (known ? "not implemented yet" : "unknown") + "; use CommonName");
   }
 }
 
@@ -86,7 +86,7 @@ void read_port(const Reader& in, Http& http, Problems& problems) {
   http.port = static_cast<std::uint16_t>(*number);
 }
 
-// Only its beginning counts: browsers may have a path of their own behind it.
+// Returns only the origin. A path may follow in the configured URL and is ignored.
 std::string read_external_url(const Reader& in, Problems& problems) {
   const std::string url = in.text("http.externalUrl");
   if (url.empty()) return {};
@@ -100,9 +100,9 @@ std::string read_external_url(const Reader& in, Problems& problems) {
 Http read_http(const Reader& in, Problems& problems) {
   Http out;
   out.address = in.text("http.address");
-  // Said to be nothing it is all addresses, as for zot.
+  // As in zot, an explicitly empty address means all addresses.
   if (out.address.empty()) out.address = in.has("http.address") ? "0.0.0.0" : Http{}.address;
-  // zot puts address and port together as text, so an address of IPv6 stands in brackets there.
+  // zot concatenates address and port, so its configurations write IPv6 addresses in brackets.
   if (out.address.starts_with('[') && out.address.ends_with(']')) {
     out.address = out.address.substr(1, out.address.size() - 2);
   }
@@ -121,7 +121,7 @@ Http read_http(const Reader& in, Problems& problems) {
   out.limits = read_limits(in, problems);
   out.htpasswd = in.text("http.auth.htpasswd.path");
   if (in.has("http.auth.htpasswd") && out.htpasswd.empty()) {
-    problems.error("http.auth.htpasswd.path", "is missing; name the file with users and passwords (htpasswd -B)");
+    problems.error("http.auth.htpasswd.path", "is missing; set it to the password file (htpasswd -B)");
   }
   constexpr std::int64_t longest_fail_delay = 3600;
   const std::int64_t fail_delay = in.integer("http.auth.failDelay");
@@ -142,8 +142,8 @@ Http read_http(const Reader& in, Problems& problems) {
       !out.htpasswd.empty() && out.policy && out.policy->admits_anonymous() && !out.policy->only_anonymous();
   if (mixed && out.external_url.empty()) {
     problems.warn("http.externalUrl",
-                  "is missing: without it docker needs a login also for what everybody may read; name the address that "
-                  "clients use");
+                  "is missing; without it docker requires a login even for anonymously readable images; set it to the "
+                  "URL that clients use");
   }
   return out;
 }
@@ -174,16 +174,16 @@ void read_extensions(const Reader& in, Config& out, Problems& problems) {
     const auto& policy = out.http.policy;
     if (policy && !policy->has_metrics_readers()) {
       problems.warn("extensions.metrics",
-                    "nobody may read them; name their readers in http.accessControl.metrics.users");
+                    "no user may read the metrics; list the readers in http.accessControl.metrics.users");
     }
   }
   if (!in.has("extensions.scrub")) return;
   const io::Duration interval = in.duration("extensions.scrub.interval");
   if (!in.flag("extensions.scrub.enable")) {
     out.scrub_interval = std::nullopt;
-  } else if (interval < least_scrub_interval) {
-    problems.warn("extensions.scrub.interval", "is raised to " + format_duration(least_scrub_interval));
-    out.scrub_interval = least_scrub_interval;
+  } else if (interval < min_scrub_interval) {
+    problems.warn("extensions.scrub.interval", "is raised to " + format_duration(min_scrub_interval));
+    out.scrub_interval = min_scrub_interval;
   } else {
     out.scrub_interval = interval;
   }
@@ -225,7 +225,7 @@ Result<Config> load(const std::string& file) {
   std::error_code error;
   const auto status = std::filesystem::status(file, error);
   if (!std::filesystem::exists(status)) {
-    return make_error(ErrorCode::not_found, Subject::config, file + ": there is no such configuration file");
+    return make_error(ErrorCode::not_found, Subject::config, file + ": no such configuration file");
   }
   if (std::filesystem::is_directory(status)) {
     return make_error(ErrorCode::invalid, Subject::config, file + ": is a directory, not a configuration file");
@@ -255,8 +255,8 @@ Result<std::string> default_state_directory() {
   const char* home = std::getenv("HOME");
   if (home != nullptr && home[0] == '/') return std::string(home) + "/.local/state/hansa";
   return make_error(ErrorCode::invalid, Subject::config,
-                    "there is neither XDG_STATE_HOME nor HOME, so it is not clear where the data goes; "
-                    "name a directory in a configuration: hansa serve CONFIG");
+                    "cannot choose a data directory because neither XDG_STATE_HOME nor HOME is set; set "
+                    "storage.rootDirectory in a configuration file and run hansa serve CONFIG");
 }
 
 }  // namespace hansa::config

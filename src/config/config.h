@@ -1,5 +1,5 @@
-// Config: a configuration file as typed values, checked whole. Nothing that a file asks for is silently left out: what
-// is unknown, wrong or not built yet is an error that names file and key.
+// Config is a validated configuration file as typed values. No setting is silently ignored: an unknown, invalid or
+// unimplemented key is an error that names the file and the key.
 #pragma once
 
 #include <memory>
@@ -10,20 +10,21 @@
 #include "auth/policy.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "http/server/server.h"
-#include "io/time.h"
 #include "config/cluster.h"
 #include "config/limits.h"
 #include "config/retention.h"
+#include "http/server/server.h"
+#include "io/time.h"
 
 namespace hansa::config {
 
 inline constexpr std::string_view spec_version = "1.1.1";
-inline constexpr io::Duration least_scrub_interval = std::chrono::hours(2);
-inline constexpr io::Duration default_scrub_interval = std::chrono::hours(7 * 24);  // where extensions.scrub is absent
+inline constexpr io::Duration min_scrub_interval = std::chrono::hours(2);
+// Applies if extensions.scrub is absent.
+inline constexpr io::Duration default_scrub_interval = std::chrono::hours(7 * 24);
 
 struct Storage {
-  std::string root;  // absolute
+  std::string root;  // Absolute path.
   bool gc = true;
   io::Duration gc_delay = std::chrono::hours(1);
   io::Duration gc_interval = std::chrono::hours(1);
@@ -35,41 +36,41 @@ struct Http {
   std::string address = "127.0.0.1";
   std::uint16_t port = 8080;
   std::string allow_origin;
-  std::string external_url;  // http(s)://host[:port]; empty: not said
+  std::string external_url;  // http(s)://host[:port], or empty if unset.
   io::Duration transfer_timeout = std::chrono::seconds(60);
   std::optional<http::TlsFiles> tls;
   Limits limits;
   std::string realm = "Authorization Required";
-  std::string htpasswd;  // path; empty: none
+  std::string htpasswd;  // Path, or empty if unset.
   io::Duration fail_delay{};
-  std::shared_ptr<const auth::ConfiguredPolicy> policy;  // null: no accessControl
+  std::shared_ptr<const auth::ConfiguredPolicy> policy;  // Null without http.accessControl.
   bool client_certificates() const { return tls && !tls->client_ca.empty(); }
 };
 
 struct Config {
-  std::string file;  // empty: the built-in defaults
+  std::string file;  // Empty for the built-in configuration.
   Storage storage;
   Http http;
   Cluster cluster;
   LogLevel log_level = LogLevel::info;
-  std::string log_output;                                               // path; empty: standard output
-  std::string audit_output;                                             // path of the audit log; empty: none
-  std::string metrics_path;                                             // empty: not served
-  std::optional<io::Duration> scrub_interval = default_scrub_interval;  // absent: no periodic scrub
+  std::string log_output;                                               // Path. Empty means standard output.
+  std::string audit_output;                                             // Path. Empty disables the audit log.
+  std::string metrics_path;                                             // Empty disables the metrics endpoint.
+  std::optional<io::Duration> scrub_interval = default_scrub_interval;  // nullopt disables the periodic scrub.
   std::vector<std::string> warnings;
 };
 
-// Reads and checks a file. invalid(config), not_found or io; each line of the message is one mistake, with the file.
+// Reads and validates a file. Fails with ErrorCode::invalid, not_found or io. The message has one line per problem.
 Result<Config> load(const std::string& file);
 
-// The same for a text; `file` gives the format and the name in messages.
+// Like load(), but parses `text`. `file` selects the format and appears in messages.
 
 Result<Config> parse(const std::string& file, std::string_view text);
 
-// What `hansa serve` runs without a configuration. `state` is the directory of the data.
+// Returns the configuration of `hansa serve` without a file. `state` is the data directory.
 Config built_in(const std::string& state);
 
-// $XDG_STATE_HOME/hansa or ~/.local/state/hansa. invalid(config): neither is known.
+// Returns $XDG_STATE_HOME/hansa or ~/.local/state/hansa. Fails with ErrorCode::invalid if neither variable is set.
 Result<std::string> default_state_directory();
 
 }  // namespace hansa::config

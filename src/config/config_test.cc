@@ -27,12 +27,12 @@ Config accepted(std::string_view text, const std::string& file = "c.json") {
   return config ? *config : Config{};
 }
 
-// A configuration that is right but for `rest`, which begins with a comma or is empty.
+// Returns a minimal valid configuration with `rest` appended. `rest` is empty or starts with a comma.
 std::string with(const std::string& rest) {
   return R"({"storage":{"rootDirectory":"/d"})" + rest + "}";
 }
 
-TEST(Config, the_smallest_one_has_the_defaults) {
+TEST(Config, MinimalFileGetsDefaults) {
   const Config config = accepted(with(""));
   EXPECT_EQ(config.storage.root, "/d");
   EXPECT_TRUE(config.storage.gc);
@@ -46,7 +46,7 @@ TEST(Config, the_smallest_one_has_the_defaults) {
   EXPECT_FALSE(config.http.policy);
 }
 
-TEST(Config, one_client_may_have_three_quarters_unless_the_file_says_otherwise) {
+TEST(Config, PerClientLimitsDefaultToThreeQuarters) {
   EXPECT_EQ(accepted(with("")).http.limits, Limits{});
   EXPECT_EQ(Limits{}.connections_per_client, 15'000U);
   EXPECT_EQ(Limits{}.uploads_per_client, 750U);
@@ -64,7 +64,7 @@ TEST(Config, one_client_may_have_three_quarters_unless_the_file_says_otherwise) 
   EXPECT_EQ(bytes.upload_bytes_per_client, 750U);
 }
 
-TEST(Config, keys_have_no_case_and_types_are_weak) {
+TEST(Config, KeysAreCaseInsensitiveAndValuesWeaklyTyped) {
   const Config config = accepted(
       R"({"STORAGE":{"rootdirectory":"/d","GC":"true","gcdelay":7200000000000},"http":{"Port":5000,"ADDRESS":"::1"}})");
   EXPECT_EQ(config.storage.gc_delay, std::chrono::hours(2));
@@ -72,14 +72,14 @@ TEST(Config, keys_have_no_case_and_types_are_weak) {
   EXPECT_EQ(config.http.address, "::1");
 }
 
-TEST(Config, two_colons_in_a_key_separate_levels) {
+TEST(Config, DoubleColonInKeySeparatesLevels) {
   const Config config = accepted(R"({"storage::rootDirectory":"/d","http":{"address":"0.0.0.0"},"http::port":"5000"})");
   EXPECT_EQ(config.storage.root, "/d");
   EXPECT_EQ(config.http.address, "0.0.0.0");
   EXPECT_EQ(config.http.port, 5000);
 }
 
-TEST(Config, yaml_says_the_same) {
+TEST(Config, AcceptsYaml) {
   const Config config = accepted("storage:\n  rootDirectory: /d\n  gcDelay: 90m\nhttp: {port: 5000}\n", "c.yaml");
   EXPECT_EQ(config.storage.gc_delay, std::chrono::minutes(90));
   EXPECT_EQ(config.http.port, 5000);
@@ -88,13 +88,13 @@ TEST(Config, yaml_says_the_same) {
   EXPECT_EQ(accepted(" {\"storage\":{\"rootDirectory\":\"/d\"}}", "config").storage.root, "/d");
 }
 
-struct Mistake {
+struct InvalidCase {
   std::string text;
-  std::vector<std::string> says;
+  std::vector<std::string> expected;
 };
 
-// What cannot be read may be a password.
-TEST(Config, text_that_is_not_JSON_is_not_repeated) {
+// The malformed text may contain a password.
+TEST(Config, SyntaxErrorsDoNotEchoInput) {
   for (const std::string end : {"", "\n\"}", "\\x\"}", "'; expected \n\"}"}) {
     const auto refused = parse("c.json", R"({"storage":{"rootDirectory":"/d"},"cluster":{"hashKey":"canary)" + end);
     ASSERT_FALSE(refused);
@@ -103,8 +103,8 @@ TEST(Config, text_that_is_not_JSON_is_not_repeated) {
   }
 }
 
-TEST(Config, each_kind_of_mistake_is_named_with_its_key_and_what_to_do) {
-  const Mistake mistakes[] = {
+TEST(Config, ErrorsNameTheKeyAndTheRemedy) {
+  const InvalidCase cases[] = {
       {"", {"c.json", "not valid JSON", "line 1"}},
       {"{}", {"c.json", "no key"}},
       {"[]", {"no key"}},
@@ -116,7 +116,7 @@ TEST(Config, each_kind_of_mistake_is_named_with_its_key_and_what_to_do) {
       {R"({"storage":{"rootDirektory":"/a"}})", {"storage.rootDirektory: unknown key", "\"rootDirectory\""}},
       {with(R"(,"htp":{})"), {"htp: unknown key", "\"http\""}},
       {with(R"(,"port":"5000")"), {"port: unknown key here", "http.port"}},
-      {with(R"(,"http":{"qqqqqq":1})"), {"http.qqqqqq: unknown key", "known here are: accessControl"}},
+      {with(R"(,"http":{"qqqqqq":1})"), {"http.qqqqqq: unknown key", "valid keys here are: accessControl"}},
       {with(R"(,"http":5)"), {"http: must be an object", "not 5"}},
       {with(R"(,"http":{"port":[1]})"), {"http.port: must be a single value"}},
       {with(R"(,"http":{"port":"70000"})"), {"http.port", "0 to 65535", "70000"}},
@@ -136,7 +136,7 @@ TEST(Config, each_kind_of_mistake_is_named_with_its_key_and_what_to_do) {
       {with(R"(,"log":{"level":"loud"})"), {"log.level", "loud"}},
       {with(R"(,"extensions":{"metrics":{"prometheus":{"path":"/v2/x"}}})"), {"prometheus.path", "/v2/x"}},
       {with(R"(,"extensions":{"metrics":{"prometheus":{"path":"/a/../b"}}})"), {"prometheus.path"}},
-      {with(R"(,"extensions":{"search":{}})"), {"extensions.search: not built yet", "\"enable\": false"}},
+      {with(R"(,"extensions":{"search":{}})"), {"extensions.search: not implemented yet", "\"enable\": false"}},
       {with(R"(,"cluster":{"members":["a:1"]})"), {"cluster.hashKey", "missing"}},
       {with(R"(,"cluster":{"members":["a"],"hashKey":"loremipsumdolors"})"), {"cluster.members", "\"a\"", "host:port"}},
       {with(R"(,"cluster":{"members":["a:1"],"hashKey":"short"})"), {"cluster.hashKey", "16"}},
@@ -148,9 +148,10 @@ TEST(Config, each_kind_of_mistake_is_named_with_its_key_and_what_to_do) {
       {with(R"(,"cluster":{"metadata":{"managed":{"peerPort":5379}}})"), {"peerPort", "differ"}},
       {with(R"(,"cluster":{"node":{"peer":"nowhere"}})"), {"cluster.node.peer", "host:port"}},
       {with(R"(,"cluster":{"route":"elsewhere"})"), {"cluster.route", "redirect, proxy or local", "elsewhere"}},
-      {with(R"(,"cluster":{"limits":{"fillRate":1000}})"), {"cluster.limits.fillRate", "at least 1048576", "1000"}},
-      {with(R"(,"cluster":{"limits":{"fills":0}})"), {"cluster.limits.fills", "1 to 64"}},
-      {with(R"(,"cluster":{"limits":{"fillrat":1}})"), {"fillrat", "fillRate"}},
+      {with(R"(,"cluster":{"limits":{"backfillRate":1000}})"),
+       {"cluster.limits.backfillRate", "at least 1048576", "1000"}},
+      {with(R"(,"cluster":{"limits":{"backfillConcurrency":0}})"), {"cluster.limits.backfillConcurrency", "1 to 64"}},
+      {with(R"(,"cluster":{"limits":{"backfillrat":1}})"), {"backfillrat", "backfillRate"}},
       {with(R"(,"cluster":{"stopDelay":"6m"})"), {"cluster.stopDelay", "from 0s to 5m"}},
       {with(R"(,"cluster":{"tls":{"cert":"a"}})"), {"cluster.tls", "cert and key"}},
       {with(R"(,"http":{"accessControl":{"repositories":{"a[":{"anonymousPolicy":["read"]}}}})"), {"a[", "pattern"}},
@@ -159,35 +160,36 @@ TEST(Config, each_kind_of_mistake_is_named_with_its_key_and_what_to_do) {
       {with(R"(,"http":{"accessControl":{"repositories":{"**":{"defaultPolicy":["read"]}}}})"),
        {"http.accessControl", "no way to log in"}},
       {R"({"storage":{"rootDirectory":"/d","gcDelay":"-1h"}})", {"storage.gcDelay", "negative"}},
-      {R"({"storage":{"rootDirectory":"/d","gcInterval":"0"}})", {"storage.gcInterval", "not built yet"}},
-      {R"({"storage":{"rootDirectory":"/d","maxRepos":5}})", {"storage.maxRepos: not built yet"}},
-      {R"({"storage":{"rootDirectory":"/d","gcTimeWindow":"01:00-02:00"}})", {"storage.gcTimeWindow: not built yet"}},
+      {R"({"storage":{"rootDirectory":"/d","gcInterval":"0"}})", {"storage.gcInterval", "not implemented yet"}},
+      {R"({"storage":{"rootDirectory":"/d","maxRepos":5}})", {"storage.maxRepos: not implemented yet"}},
+      {R"({"storage":{"rootDirectory":"/d","gcTimeWindow":"01:00-02:00"}})",
+       {"storage.gcTimeWindow: not implemented yet"}},
       {R"({"storage":{"rootDirectory":"/d","subPaths":{"/a":{"rootDirectry":"/b"}}}})",
-       {"storage.subPaths: not built yet", "storage.subPaths./a.rootDirectry: unknown key", "\"rootDirectory\""}},
+       {"storage.subPaths: not implemented yet", "storage.subPaths./a.rootDirectry: unknown key", "\"rootDirectory\""}},
   };
-  for (const auto& mistake : mistakes) {
-    const std::string message = error_of(mistake.text);
-    for (const auto& part : mistake.says) EXPECT_THAT(message, HasSubstr(part)) << mistake.text;
+  for (const auto& invalid : cases) {
+    const std::string message = error_of(invalid.text);
+    for (const auto& part : invalid.expected) EXPECT_THAT(message, HasSubstr(part)) << invalid.text;
   }
 }
 
-TEST(Config, all_mistakes_are_told_at_once_one_a_line) {
+TEST(Config, ReportsAllErrorsOnePerLine) {
   const std::string message = error_of(R"({"storage":{"gcDelay":"x"},"http":{"port":"y","zzz":1}})");
   EXPECT_EQ(std::ranges::count(message, '\n'), 3);
   for (const char* key : {"gcDelay", "http.port", "http.zzz", "rootDirectory"}) EXPECT_THAT(message, HasSubstr(key));
 }
 
-TEST(Config, what_is_switched_off_or_asks_for_nothing_is_no_error) {
+TEST(Config, AcceptsDisabledUnimplementedFeatures) {
   accepted(with(R"(,"extensions":{"search":{"enable":false,"cve":{"updateInterval":"2h"}},"ui":null,)"
                 R"("sync":{"enable":"false","registries":[{"urls":["https://a"]}]},"lint":{"enable":false}})"));
   accepted(R"({"storage":{"rootDirectory":"/d","remoteCache":false,"maxRepos":0,"redirectBlobURL":false,"subPaths":{},)"
            R"("retention":{"policies":[]},"storageDriver":null},"http":{"auth":{"apikey":false}}})");
-  // Still, its keys must be right.
+  // The keys of a disabled feature are still checked.
   EXPECT_THAT(error_of(with(R"(,"extensions":{"search":{"enable":false,"cve":{"updateIntervall":"2h"}}})")),
               HasSubstr("updateInterval"));
 }
 
-TEST(Config, warnings_tell_what_has_no_effect) {
+TEST(Config, WarnsAboutSettingsWithoutEffect) {
   const Config config =
       accepted(R"({"distSpecVersion":"1.0.1","storage":{"rootDirectory":"/d","gc":false,"gcDelay":"2h"},)"
                R"("extensions":{"scrub":{"interval":"1m"},"mgmt":{}}})");
@@ -198,11 +200,11 @@ TEST(Config, warnings_tell_what_has_no_effect) {
   for (const char* part : {"distSpecVersion", "storage.gcDelay", "extensions.scrub.interval", "extensions.mgmt"}) {
     EXPECT_THAT(all, HasSubstr(part));
   }
-  EXPECT_EQ(config.scrub_interval, least_scrub_interval);
+  EXPECT_EQ(config.scrub_interval, min_scrub_interval);
 }
 
-// The example of zot's documentation, in its own words.
-TEST(Config, retention_becomes_policies) {
+// Uses the example from zot's documentation.
+TEST(Config, ParsesRetentionPolicies) {
   const Config config = accepted(
       R"({"storage":{"rootDirectory":"/d","gcDelay":"2h","retention":{"dryRun":true,"delay":"24h","policies":[)"
       R"({"repositories":["infra/*","prod/*"],"deleteReferrers":false,"keepTags":[{"patterns":["v2.*",".*-prod"]},)"
@@ -227,7 +229,7 @@ TEST(Config, retention_becomes_policies) {
   EXPECT_THAT(testing::PrintToString(config.warnings), HasSubstr("keepUntagged"));
 }
 
-TEST(Config, mistakes_of_retention_are_named_with_their_place) {
+TEST(Config, RetentionErrorsNameTheirPath) {
   const auto rule = [](const std::string& keep) {
     return error_of(R"({"storage":{"rootDirectory":"/d","retention":{"policies":[{"repositories":["**"],"keepTags":[)" +
                     keep + "]}]}}}");
@@ -240,7 +242,7 @@ TEST(Config, mistakes_of_retention_are_named_with_their_place) {
               HasSubstr("storage.retention.policies[0].repositories"));
 }
 
-TEST(Config, access_control_becomes_a_policy) {
+TEST(Config, ParsesAccessControl) {
   const Config config = accepted(
       with(R"(,"http":{"auth":{"htpasswd":{"path":"users"}},"accessControl":{"groups":{"Dev":{"users":["ann"]}},)"
            R"("repositories":{"Team/**":{"policies":[{"groups":["Dev"],"actions":["read","create"]}]}},)"
@@ -255,20 +257,20 @@ TEST(Config, access_control_becomes_a_policy) {
   EXPECT_TRUE(policy.may_read_metrics({.user = "prom", .groups = {}}));
 }
 
-TEST(Config, yaml_mistakes_are_named) {
+TEST(Config, ReportsYamlErrors) {
   EXPECT_THAT(error_of("storage: [", "c.yaml"), HasSubstr("not valid YAML: line 1"));
   EXPECT_THAT(error_of("storage:\n  gc: true\n  GC: true\n", "c.yaml"), HasSubstr("line 3, column 3"));
   EXPECT_THAT(error_of("a: 1\n---\nb: 1\n", "c.yaml"), HasSubstr("more than one document"));
-  EXPECT_THAT(error_of("x", "c.toml"), HasSubstr("not built yet"));
+  EXPECT_THAT(error_of("x", "c.toml"), HasSubstr("not implemented yet"));
   EXPECT_THAT(error_of("", "c.yaml"), HasSubstr("no key"));
 }
 
-TEST(Config, a_stray_comma_in_yaml_is_a_mistake_and_takes_no_memory) {
-  EXPECT_THAT(error_of(",", "c.yaml"), HasSubstr("a stray sign"));
+TEST(Config, StrayCommaInYamlFailsWithoutExhaustingMemory) {
+  EXPECT_THAT(error_of(",", "c.yaml"), HasSubstr("a stray character"));
   EXPECT_THAT(error_of("# ours\n{storage: {rootDirectory: /d}},\n", "c.yaml"), HasSubstr("line 2"));
 }
 
-TEST(Config, bombs_are_refused) {
+TEST(Config, RejectsOversizedAndDeeplyNestedInput) {
   std::string deep;
   for (int i = 0; i < 100'000; ++i) deep += "{\"a\":";
   EXPECT_THAT(error_of(deep), HasSubstr("nested too deep"));
@@ -283,7 +285,7 @@ TEST(Config, bombs_are_refused) {
   EXPECT_THAT(error_of(std::string(max_config_file + 1, ' ')), HasSubstr("at most"));
 }
 
-TEST(Units, durations_are_those_of_go) {
+TEST(Units, DurationsUseGoSyntax) {
   using namespace std::chrono_literals;
   const std::pair<const char*, io::Duration> good[] = {
       {"1h30m", 90min}, {"1.5s", 1500ms}, {"300ms", 300ms}, {"-2m", -2min}, {"0", 0ns},
@@ -297,7 +299,7 @@ TEST(Units, durations_are_those_of_go) {
   EXPECT_EQ(format_duration(0s), "0s");
 }
 
-TEST(Units, near_names_are_found_and_far_ones_not) {
+TEST(Units, SuggestsOnlySimilarNames) {
   EXPECT_EQ(edit_distance("rootDirectory", "rootdirectroy"), 1U);
   EXPECT_EQ(edit_distance("abc", ""), 3U);
   const std::vector<std::string> known{"gc", "gcDelay", "dedupe", "rootDirectory"};
@@ -306,7 +308,7 @@ TEST(Units, near_names_are_found_and_far_ones_not) {
   EXPECT_EQ(nearest("zzz", known), "");
 }
 
-TEST(KeyTable, every_key_has_a_parent_and_every_default_is_of_its_type) {
+TEST(KeyTable, EveryKeyHasParentAndValidDefault) {
   std::set<std::string_view> paths;
   for (const Key* key : key_table()) {
     EXPECT_TRUE(paths.insert(key->path).second) << key->path << " is there twice";
@@ -319,7 +321,7 @@ TEST(KeyTable, every_key_has_a_parent_and_every_default_is_of_its_type) {
   }
 }
 
-TEST(Config, a_cluster_has_defaults_from_http_and_keeps_what_is_said) {
+TEST(Config, ClusterAddressesDefaultFromHttpSection) {
   const auto plain = parse("c.json", with(R"(,"http":{"address":"10.0.0.1","port":"5000"},"cluster":{})"));
   ASSERT_TRUE(plain) << plain.error().message;
   EXPECT_TRUE(plain->cluster.configured);
@@ -336,7 +338,7 @@ TEST(Config, a_cluster_has_defaults_from_http_and_keeps_what_is_said) {
   EXPECT_EQ(named->cluster.etcd->prefix, "images/");
 }
 
-TEST(Config, a_member_that_is_reached_by_name_listens_on_all_addresses) {
+TEST(Config, MemberWithHostNameListensOnAllAddresses) {
   const auto named = parse("c.json", with(R"(,"cluster":{"node":{"url":"http://r1.example:5000"}})"));
   ASSERT_TRUE(named) << named.error().message;
   EXPECT_EQ(named->cluster.peer, "r1.example:8081");
@@ -353,7 +355,7 @@ TEST(Config, a_member_that_is_reached_by_name_listens_on_all_addresses) {
   EXPECT_THAT(wrong.error().message, HasSubstr("must be an IP address of this machine"));
 }
 
-TEST(Config, an_address_is_taken_as_zot_takes_it) {
+TEST(Config, ParsesAddressLikeZot) {
   EXPECT_EQ(accepted(with(R"(,"http":{"address":"[::]"})")).http.address, "::");
   EXPECT_EQ(accepted(with(R"(,"http":{"address":""})")).http.address, "0.0.0.0");
   EXPECT_EQ(accepted(with(R"(,"http":{"port":"5000"})")).http.address, "127.0.0.1");
@@ -361,7 +363,7 @@ TEST(Config, an_address_is_taken_as_zot_takes_it) {
   EXPECT_EQ(accepted(with(R"(,"http":{"address":"fd00::1"},"cluster":{})")).cluster.url, "http://[fd00::1]:8080");
 }
 
-TEST(Config, metrics_that_nobody_may_read_are_warned_of) {
+TEST(Config, WarnsIfNoUserMayReadMetrics) {
   const std::string rules =
       R"(,"http":{"auth":{"htpasswd":{"path":"/h"}},"accessControl":{"repositories":{"**":{"defaultPolicy":["read"]}}%}})"
       R"(,"extensions":{"metrics":{"enable":true}})";
@@ -369,15 +371,15 @@ TEST(Config, metrics_that_nobody_may_read_are_warned_of) {
     std::string text = rules;
     return testing::PrintToString(accepted(with(text.replace(text.find('%'), 1, readers))).warnings);
   };
-  EXPECT_THAT(with_readers(""), HasSubstr("nobody may read them"));
-  EXPECT_THAT(with_readers(R"(,"metrics":{"users":["prometheus"]})"), Not(HasSubstr("nobody may read them")));
+  EXPECT_THAT(with_readers(""), HasSubstr("no user may read"));
+  EXPECT_THAT(with_readers(R"(,"metrics":{"users":["prometheus"]})"), Not(HasSubstr("no user may read")));
 }
 
-TEST(KeyTable, the_schema_is_json_and_names_what_is_not_built) {
+TEST(KeyTable, SchemaIsJsonAndMarksUnimplementedKeys) {
   const auto schema = nlohmann::json::parse(print_json_schema());
   const auto& storage = schema["properties"]["storage"]["properties"];
   EXPECT_EQ(storage["gcDelay"]["default"], "1h");
-  EXPECT_THAT(storage["storageDriver"]["description"].get<std::string>(), HasSubstr("not built yet"));
+  EXPECT_THAT(storage["storageDriver"]["description"].get<std::string>(), HasSubstr("not implemented yet"));
   EXPECT_TRUE(storage["subPaths"]["additionalProperties"]["properties"].contains("gcDelay"));
 }
 

@@ -1,15 +1,19 @@
-// The rows of the key table, divided among files by their size. See key_table.h.
+// The rows of the key table (see key_table.h), split into several files by section.
 #pragma once
 
 #include <array>
 
 #include "config/key_table.h"
 
-namespace hansa::config {
+namespace hansa::config::rows {
 
-extern const std::array<Key, 47> storage_rows;  // and log, scheduler
+// The rows have their own namespace so that these short names stay out of the rest of the module.
+using enum Type;
+using enum State;
+
+extern const std::array<Key, 47> storage_rows;  // Includes the top-level, log and scheduler keys.
 extern const std::array<Key, 36> cluster_rows;
 extern const std::array<Key, 120> http_rows;
 extern const std::array<Key, 93> extension_rows;
 
-}  // namespace hansa::config
+}  // namespace hansa::config::rows

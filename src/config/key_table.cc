@@ -61,7 +61,7 @@ nlohmann::ordered_json describe(const Schema& schema) {
   auto out = type_of(schema);
   const Key& key = *schema.key;
   std::string help(key.help);
-  if (key.state == State::not_built) help += " (not built yet)";
+  if (key.state == State::not_built) help += " (not implemented yet)";
   if (!help.empty()) out["description"] = help;
   if (key.fallback.empty()) return out;
   const auto flag = key.type == Type::boolean ? parse_bool(key.fallback) : std::nullopt;
@@ -80,19 +80,19 @@ nlohmann::ordered_json describe(const Schema& schema) {
 
 std::vector<const Key*> key_table() {
   std::vector<const Key*> keys;
-  for (const Key& key : storage_rows) keys.push_back(&key);
-  for (const Key& key : cluster_rows) keys.push_back(&key);
-  for (const Key& key : http_rows) keys.push_back(&key);
-  for (const Key& key : extension_rows) keys.push_back(&key);
+  for (const Key& key : rows::storage_rows) keys.push_back(&key);
+  for (const Key& key : rows::cluster_rows) keys.push_back(&key);
+  for (const Key& key : rows::http_rows) keys.push_back(&key);
+  for (const Key& key : rows::extension_rows) keys.push_back(&key);
   return keys;
 }
 
 std::unique_ptr<Schema> make_schema() {
   auto root = std::make_unique<Schema>();
   for (const Key* key : key_table()) insert(*root, key->path, *key);
-  for (const Key& key : storage_rows) {
-    const bool of_a_store = key.path.starts_with(store_prefix) && !key.path.starts_with(sub_stores);
-    if (!of_a_store) continue;
+  for (const Key& key : rows::storage_rows) {
+    const bool is_store_key = key.path.starts_with(store_prefix) && !key.path.starts_with(sub_stores);
+    if (!is_store_key) continue;
     insert(*root, std::string(sub_stores) + ".*." + std::string(key.path.substr(store_prefix.size())), key);
   }
   return root;
@@ -102,7 +102,7 @@ std::string print_json_schema() {
   nlohmann::ordered_json out;
   out["$schema"] = "http://json-schema.org/draft-07/schema#";
   out["title"] = "hansa configuration";
-  out["$comment"] = "Keys compare without regard to case; durations are texts like \"1h30m\" or nanoseconds.";
+  out["$comment"] = "Keys are case-insensitive. A duration is a string such as \"1h30m\" or a number of nanoseconds.";
   out.update(object_of(*make_schema()));
   return out.dump(2) + "\n";
 }

@@ -1,8 +1,8 @@
-// The key table: every key that a configuration file may hold, as data. It drives the loader (types, defaults, unknown
-// keys, what is not built yet) and `hansa schema`.
+// The key table lists every key that a configuration file may contain. The loader takes types, defaults and
+// implementation status from it, and `hansa schema` prints it.
 //
-// A path is keys joined by '.'; "*" stands for any key of a map, and the keys below a list of objects are those of its
-// elements. What stands under "storage." (but subPaths) stands under "storage.subPaths.*." too.
+// A path is a sequence of keys joined by '.'. "*" matches any key of a map. The keys below a list of objects are those
+// of its elements. Every key under "storage." except subPaths is also valid under "storage.subPaths.*.".
 #pragma once
 
 #include <map>
@@ -14,12 +14,12 @@
 namespace hansa::config {
 
 enum class Type : std::uint8_t {
-  object,   // the keys below it, no others
-  map,      // any key; each value is an object of the keys below "*"
-  objects,  // a list of objects
-  free,     // anything
+  object,   // Has only the keys listed below it.
+  map,      // Has arbitrary keys. Each value is an object with the keys below "*".
+  objects,  // A list of objects.
+  free,     // Any value.
   text,
-  texts,  // a list of text; one text counts as a list
+  texts,  // A list of strings, or a single string.
   boolean,
   integer,
   number,
@@ -27,31 +27,32 @@ enum class Type : std::uint8_t {
 };
 
 enum class State : std::uint8_t {
+  // Implemented.
   built,
-  accepted,   // understood; there is nothing to do
-  ignored,    // accepted with a warning
-  not_built,  // an error, unless its value switches it off
+  accepted,   // Accepted for compatibility with zot; needs no action.
+  ignored,    // Accepted with a warning.
+  not_built,  // Not implemented. An error unless the value turns the feature off.
 };
 
 struct Key {
   std::string_view path;
   Type type = Type::text;
   State state = State::built;
-  std::string_view fallback;  // the default, as a file would write it
+  std::string_view fallback;  // The default value as text.
   std::string_view help;
 };
 
 std::vector<const Key*> key_table();
 
-// The same as a tree.
+// The key table as a tree.
 struct Schema {
-  const Key* key = nullptr;                                 // null: the root
-  std::string name;                                         // as the table writes it
-  std::map<std::string, std::unique_ptr<Schema>> children;  // by the name in lower case; "*" of a map
+  const Key* key = nullptr;                                 // Null at the root.
+  std::string name;                                         // As spelled in the table.
+  std::map<std::string, std::unique_ptr<Schema>> children;  // By lower-case name, or "*" for a map.
 };
 std::unique_ptr<Schema> make_schema();
 
-// JSON Schema (draft 7) of the table, indented, with a final newline.
+// Returns the table as an indented JSON Schema (draft 7) with a final newline.
 std::string print_json_schema();
 
 }  // namespace hansa::config

@@ -5,9 +5,9 @@
 namespace hansa::config {
 namespace {
 
-constexpr std::int64_t most_connections = 1'000'000;
-constexpr std::int64_t most_uploads = 100'000;
-constexpr std::int64_t most_bytes = std::int64_t{1} << 60;
+constexpr std::int64_t max_connections = 1'000'000;
+constexpr std::int64_t max_uploads = 100'000;
+constexpr std::int64_t max_bytes = std::int64_t{1} << 60;
 
 std::size_t read_number(const Reader& in, const char* key, std::int64_t least, std::int64_t most, Problems& problems) {
   const std::int64_t number = in.integer(key);
@@ -17,23 +17,24 @@ std::size_t read_number(const Reader& in, const char* key, std::int64_t least, s
   return static_cast<std::size_t>(least);
 }
 
-std::size_t read_share(const Reader& in, const char* key, std::size_t total, std::int64_t most, Problems& problems) {
+std::size_t read_per_client(const Reader& in, const char* key, std::size_t total, std::int64_t most,
+                            Problems& problems) {
   if (in.has(key)) return read_number(in, key, 0, most, problems);
-  return total == 0 ? 0 : share_of_one(total);
+  return total == 0 ? 0 : default_client_quota(total);
 }
 
 }  // namespace
 
 Limits read_limits(const Reader& in, Problems& problems) {
   Limits out;
-  out.connections = read_number(in, "http.limits.connections", 1, most_connections, problems);
+  out.connections = read_number(in, "http.limits.connections", 1, max_connections, problems);
   out.connections_per_client =
-      read_share(in, "http.limits.connectionsPerClient", out.connections, most_connections, problems);
-  out.uploads = read_number(in, "http.limits.uploads", 1, most_uploads, problems);
-  out.uploads_per_client = read_share(in, "http.limits.uploadsPerClient", out.uploads, most_uploads, problems);
-  out.upload_bytes = read_number(in, "http.limits.uploadBytes", 0, most_bytes, problems);
+      read_per_client(in, "http.limits.connectionsPerClient", out.connections, max_connections, problems);
+  out.uploads = read_number(in, "http.limits.uploads", 1, max_uploads, problems);
+  out.uploads_per_client = read_per_client(in, "http.limits.uploadsPerClient", out.uploads, max_uploads, problems);
+  out.upload_bytes = read_number(in, "http.limits.uploadBytes", 0, max_bytes, problems);
   out.upload_bytes_per_client =
-      read_share(in, "http.limits.uploadBytesPerClient", out.upload_bytes, most_bytes, problems);
+      read_per_client(in, "http.limits.uploadBytesPerClient", out.upload_bytes, max_bytes, problems);
   return out;
 }
 

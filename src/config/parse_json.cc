@@ -5,16 +5,16 @@
 namespace hansa::config {
 namespace {
 
-// The library's words without the text that it read last, which may be a secret.
-std::string without_text(std::string words) {
-  const std::size_t from = words.find("; last read: '");
-  if (from == std::string::npos) return words;
-  const std::size_t expected = words.rfind("'; expected ");
-  const std::size_t to = expected == std::string::npos || expected < from ? words.size() : expected + 1;
-  return words.erase(from, to - from);
+// Removes the quoted input from a parser message, because the input may contain a secret.
+std::string without_text(std::string message) {
+  const std::size_t from = message.find("; last read: '");
+  if (from == std::string::npos) return message;
+  const std::size_t expected = message.rfind("'; expected ");
+  const std::size_t to = expected == std::string::npos || expected < from ? message.size() : expected + 1;
+  return message.erase(from, to - from);
 }
 
-// Builds the tree event by event: a DOM would hide duplicate keys.
+// Builds the tree from SAX events, because the library's DOM would hide duplicate keys.
 class Builder final : public nlohmann::json_sax<nlohmann::json> {
  public:
   bool null() override { return add({}); }
@@ -54,7 +54,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
  private:
   struct Level {
     Value value;
-    std::string key;  // of the field that comes next
+    std::string key;  // Name of the next field.
   };
 
   static Value scalar(Value::Kind kind, std::string text) {
@@ -66,7 +66,7 @@ class Builder final : public nlohmann::json_sax<nlohmann::json> {
   }
   bool open(Value::Kind kind) {
     if (levels_.size() >= max_config_depth) {
-      return fail(make_error(ErrorCode::invalid, Subject::config, "nested too deep"));
+      return fail(make_error(ErrorCode::invalid, Subject::config, "nested too deeply"));
     }
     levels_.push_back({{.kind = kind, .text = {}, .items = {}, .fields = {}}, {}});
     return true;

@@ -8,12 +8,12 @@
 namespace hansa::config {
 namespace {
 
-Error bad(const YAML::Mark& mark, const std::string& why) {
+Error yaml_error(const YAML::Mark& mark, const std::string& reason) {
   std::string place;
   if (!mark.is_null()) {
     place = "line " + std::to_string(mark.line + 1) + ", column " + std::to_string(mark.column + 1) + ": ";
   }
-  return make_error(ErrorCode::invalid, Subject::config, "not valid YAML: " + place + why);
+  return make_error(ErrorCode::invalid, Subject::config, "not valid YAML: " + place + reason);
 }
 
 Value scalar_of(const YAML::Node& node) {
@@ -24,10 +24,11 @@ Value scalar_of(const YAML::Node& node) {
   return value;
 }
 
-// Aliases make a node appear many times: what counts is the tree that comes out.
+// Counts the values after alias expansion, because aliases can repeat a node many times.
 Result<Value> convert(const YAML::Node& node, std::size_t depth, std::size_t& count) {
-  if (depth > max_config_depth) return bad(node.Mark(), "nested too deep");
-  if (++count > max_config_values) return bad(node.Mark(), "too many values (aliases count where they are used)");
+  if (depth > max_config_depth) return yaml_error(node.Mark(), "nested too deeply");
+  if (++count > max_config_values)
+    return yaml_error(node.Mark(), "too many values (aliases count where they are used)");
   switch (node.Type()) {
     case YAML::NodeType::Undefined:
     case YAML::NodeType::Null: return Value{};
@@ -44,20 +45,20 @@ Result<Value> convert(const YAML::Node& node, std::size_t depth, std::size_t& co
   }
   Value map{.kind = Value::Kind::map, .text = {}, .items = {}, .fields = {}};
   for (const auto& field : node) {
-    if (!field.first.IsScalar()) return bad(field.first.Mark(), "a key must be plain text");
+    if (!field.first.IsScalar()) return yaml_error(field.first.Mark(), "a key must be plain text");
     HANSA_TRY(auto value, convert(field.second, depth + 1, count));
     auto added = add_field(map, field.first.Scalar(), std::move(value));
-    if (!added) return bad(field.first.Mark(), added.error().message);
+    if (!added) return yaml_error(field.first.Mark(), added.error().message);
   }
   return map;
 }
 
-// On some broken input, a stray comma for one, yaml-cpp 0.7 takes nothing and tells of empty documents without end. So
-// a text is gone through within bounds before a tree is made of it. Throwing is the only way to stop that parser.
+// Bounds a first pass over the text, before a tree is built. On some malformed input, such as a stray comma, yaml-cpp
+// 0.7 consumes nothing and reports empty documents forever. Throwing is the only way to stop its parser.
 class Bounds final : public YAML::EventHandler {
  public:
   void OnDocumentStart(const YAML::Mark& mark) override {
-    if (++documents_ > 1) throw YAML::ParserException(mark, "more than one document in the file, or a stray sign");
+    if (++documents_ > 1) throw YAML::ParserException(mark, "more than one document in the file, or a stray character");
   }
   void OnNull(const YAML::Mark& mark, YAML::anchor_t) override { count(mark); }
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t) override { count(mark); }
@@ -76,7 +77,8 @@ class Bounds final : public YAML::EventHandler {
 
  private:
   void count(const YAML::Mark& mark) {
-    if (++nodes_ > 2 * max_config_values) throw YAML::ParserException(mark, "too many values");  // keys count here
+    // Keys count as nodes too.
+    if (++nodes_ > 2 * max_config_values) throw YAML::ParserException(mark, "too many values");
   }
 
   std::size_t documents_ = 0;
@@ -99,7 +101,7 @@ Result<Value> parse_yaml(std::string_view text) {
     std::size_t count = 0;
     return convert(load_within_bounds(std::string(text)), 0, count);
   } catch (const YAML::Exception& error) {
-    return bad(error.mark, error.msg);
+    return yaml_error(error.mark, error.msg);
   }
 }
 

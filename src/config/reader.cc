@@ -19,9 +19,9 @@ auth::ActionSet read_actions(const Value* list, const std::string& path, Problem
     if (action) {
       out.add(*action);
     } else if (name == "detectManifestCollision") {
-      problems.error(path, "the action detectManifestCollision is not built yet; remove it");
+      problems.error(path, "the action detectManifestCollision is not implemented yet; remove it");
     } else {
-      problems.error(path, "\"" + name + "\" is no action; there are read, create, update and delete");
+      problems.error(path, "\"" + name + "\" is not an action; the actions are read, create, update and delete");
     }
   }
   return out;
@@ -93,8 +93,9 @@ std::shared_ptr<const auth::ConfiguredPolicy> read_policy(const Reader& in, Prob
   if (const Value* repositories = in.find("http.accessControl.repositories")) {
     for (const auto& [pattern, value] : repositories->fields) {
       if (value.fields.empty()) {
-        problems.warn("http.accessControl.repositories." + pattern,
-                      "is empty, so only admins get in; zot passes over such a pattern: remove it to have the same");
+        problems.warn(
+            "http.accessControl.repositories." + pattern,
+            "is empty, so only admins have access; zot ignores such a pattern, so remove it to get zot's behavior");
       }
       options.repositories.push_back(read_repository(pattern, value, problems));
     }

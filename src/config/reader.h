@@ -1,4 +1,4 @@
-// Reader: typed access to a checked tree by the paths of the key table. A key that is absent has the table's default.
+// Reader gives typed access to a validated tree by key table path. An absent key yields the table's default.
 #pragma once
 
 #include <map>
@@ -7,18 +7,18 @@
 #include <vector>
 
 #include "auth/policy.h"
-#include "io/time.h"
 #include "config/check.h"
 #include "config/value.h"
+#include "io/time.h"
 
 namespace hansa::config {
 
 class Reader {
  public:
-  // `tree` comes from check() and outlives the reader.
+  // `tree` must come from check() and outlive the reader.
   explicit Reader(const Value& tree);
 
-  const Value* find(std::string_view path) const;  // null: absent
+  const Value* find(std::string_view path) const;  // Returns null if the key is absent.
   bool has(std::string_view path) const { return find(path) != nullptr; }
   std::string text(std::string_view path) const;
   std::vector<std::string> texts(std::string_view path) const;
@@ -28,10 +28,10 @@ class Reader {
 
  private:
   const Value& tree_;
-  std::map<std::string, std::string, std::less<>> defaults_;  // path -> as a file would write it
+  std::map<std::string, std::string, std::less<>> defaults_;  // Default values as text, by path.
 };
 
-// http.accessControl; null: absent (or wrong, see `problems`).
+// Reads http.accessControl. Returns null if it is absent or invalid.
 std::shared_ptr<const auth::ConfiguredPolicy> read_policy(const Reader& in, Problems& problems);
 
 }  // namespace hansa::config

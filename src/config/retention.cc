@@ -77,7 +77,7 @@ class RetentionReader {
     if (number && *number >= 0 && *number <= std::numeric_limits<std::int32_t>::max()) {
       return static_cast<std::size_t>(*number);
     }
-    problems_.error(at + "." + std::string(key), "must be 0 or a greater number, not \"" + found->text + "\"");
+    problems_.error(at + "." + std::string(key), "must be a non-negative integer, not \"" + found->text + "\"");
     return 0;
   }
 

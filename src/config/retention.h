@@ -1,25 +1,25 @@
-// storage.retention of a configuration.
+// The "storage.retention" section of the configuration.
 #pragma once
 
 #include <string>
 
-#include "io/time.h"
 #include "config/reader.h"
+#include "io/time.h"
 #include "maintenance/retention/retention.h"
 
 namespace hansa::config {
 
 inline constexpr std::size_t max_policies = 1000;
-inline constexpr std::size_t max_keep_tags = 100;  // of a policy
-inline constexpr std::size_t max_patterns = 100;   // of a policy's repositories, and of an entry of keepTags
+inline constexpr std::size_t max_keep_tags = 100;  // Per policy.
+inline constexpr std::size_t max_patterns = 100;   // Per list of repository or tag patterns.
 
 struct RetentionSection {
-  io::Duration delay{};  // grace time of untagged manifests
+  io::Duration delay{};  // Grace period of untagged manifests.
   maintenance::Retention rules;
-  std::string canonical;  // the same text for the same rules: shows what changed, and what differs between members
+  std::string canonical;  // The section as text, for comparison across reloads and between members.
 };
 
-// What is wrong goes to `problems`. `gc_delay` is the default of the delay.
+// Reads the section and reports errors in `problems`. `gc_delay` is the default for `delay`.
 RetentionSection read_retention(const Reader& in, io::Duration gc_delay, Problems& problems);
 
 }  // namespace hansa::config

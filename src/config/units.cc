@@ -16,7 +16,7 @@ struct Unit {
   std::string_view name;
   double nanoseconds;
 };
-// "ms" before "m": the longer name first.
+// "ms" must precede its prefix "m".
 constexpr std::array<Unit, 8> units{{{"ns", 1},
                                      {"us", 1e3},
                                      {"\xC2\xB5s", 1e3},

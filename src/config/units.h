@@ -1,4 +1,4 @@
-// Texts of configuration files that stand for durations.
+// Parses scalar configuration values the way zot, a Go program, does.
 #pragma once
 
 #include <optional>
@@ -9,20 +9,21 @@
 
 namespace hansa::config {
 
-// As Go writes them: "1h30m", "1.5s", "300ms", "-2m"; units ns, us, µs, ms, s, m, h. A bare number means nanoseconds.
-// nullopt: not of that form, or out of range.
+// Parses a Go duration such as "1h30m", "1.5s" or "-2m". The units are ns, us, µs, ms, s, m and h. A bare number means
+// nanoseconds. Returns nullopt if `text` is malformed or out of range.
 std::optional<io::Duration> parse_duration(std::string_view text);
 
-// "1h30m0s"-like, without the parts that are zero.
+// Formats a duration like "1h30m", omitting units that are zero.
 std::string format_duration(io::Duration duration);
 
-// strconv.ParseBool: 1, t, true, 0, f, false in lower, upper or title case.
+// Parses like Go's strconv.ParseBool: 1, t, true, 0, f or false in lower, upper or title case.
 std::optional<bool> parse_bool(std::string_view text);
 
-// A whole number with an optional sign; "8080.0" counts as one.
+// Parses an integer with an optional sign. A zero fraction, as in "8080.0", is accepted.
 std::optional<std::int64_t> parse_integer(std::string_view text);
 
-// Number of single-character changes (insert, delete, replace, swap of neighbours) from a to b, without regard to case.
+// Returns the case-insensitive number of insertions, deletions, substitutions and adjacent swaps that turn `a` into
+// `b`.
 std::size_t edit_distance(std::string_view a, std::string_view b);
 
 }  // namespace hansa::config

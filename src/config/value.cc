@@ -7,10 +7,10 @@ namespace {
 
 constexpr std::string_view delimiter = "::";
 
-Error twice(std::string_view key) {
-  return make_error(ErrorCode::invalid, Subject::config,
-                    "the key \"" + std::string(key) +
-                        "\" is there twice (keys compare without regard to case); remove one of the two");
+Error duplicate_key(std::string_view key) {
+  return make_error(
+      ErrorCode::invalid, Subject::config,
+      "the key \"" + std::string(key) + "\" appears twice (keys are case-insensitive); remove one of them");
 }
 
 Value* find_field(Value& map, std::string_view key) {
@@ -50,7 +50,7 @@ Result<void> add_field(Value& map, std::string_view key, Value value) {
     return {};
   }
   const bool both_maps = old->kind == Value::Kind::map && value.kind == Value::Kind::map;
-  if (!both_maps || (!old->split && !value.split)) return twice(key);
+  if (!both_maps || (!old->split && !value.split)) return duplicate_key(key);
   old->split = old->split && value.split;
   for (auto& [name, field] : value.fields) HANSA_CHECK(add_field(*old, name, std::move(field)));
   return {};
@@ -67,7 +67,7 @@ Result<Value> parse_file(const std::string& file, std::string_view text) {
   for (const std::string_view other : {".toml", ".hcl", ".ini", ".properties", ".env"}) {
     if (file.ends_with(other)) {
       return make_error(ErrorCode::unsupported, Subject::config,
-                        file + ": configuration files of this format are not built yet; write JSON or YAML");
+                        file + ": this file format is not implemented yet; use JSON or YAML");
     }
   }
   const bool braces = first != std::string_view::npos && text[first] == '{';
@@ -75,7 +75,7 @@ Result<Value> parse_file(const std::string& file, std::string_view text) {
   if (!value) return std::move(value).error().with_context(file);
   if (value->kind != Value::Kind::map || value->fields.empty()) {
     return make_error(ErrorCode::invalid, Subject::config,
-                      file + ": there is no key in it; a configuration begins with {\"storage\": …, \"http\": …}");
+                      file + ": the file contains no key; a configuration looks like {\"storage\": …, \"http\": …}");
   }
   return value;
 }

@@ -1,8 +1,8 @@
-// Value: a configuration file as a tree, whatever its format. Scalars stay as they were written, so that weak typing
-// ("8080" or 8080) is decided by the key table and messages show what the reader typed.
+// Value is a configuration file as a format-independent tree. Scalars keep their original text, so that the key table
+// decides their type ("8080" or 8080) and error messages can quote them.
 //
-// Keys compare without case. A key may hold "::", which separates levels: {"http::port": "5000"} is
-// {"http": {"port": "5000"}}, since dots occur in repository patterns. Two fields of one name are an error.
+// Keys are case-insensitive, and duplicate keys are an error. "::" in a key separates levels, so {"http::port": "5000"}
+// equals {"http": {"port": "5000"}}. A dot cannot be the separator because repository patterns contain dots.
 #pragma once
 
 #include <string>
@@ -13,21 +13,21 @@
 
 namespace hansa::config {
 
-inline constexpr std::size_t max_config_file = 1024 * 1024;  // bytes
-inline constexpr std::size_t max_config_depth = 32;          // levels
-inline constexpr std::size_t max_config_values = 20'000;     // also bounds what YAML aliases can blow up
+inline constexpr std::size_t max_config_file = 1024 * 1024;  // Bytes.
+inline constexpr std::size_t max_config_depth = 32;          // Nesting levels.
+inline constexpr std::size_t max_config_values = 20'000;     // Also bounds the expansion of YAML aliases.
 
 struct Value {
   enum class Kind : std::uint8_t { null, boolean, number, text, list, map };
   Kind kind = Kind::null;
-  std::string text;  // of scalars
+  std::string text;  // For scalars.
   std::vector<Value> items;
   struct Field;
-  std::vector<Field> fields;  // of maps, in their order
-  bool split = false;         // a map that "::" in a key made: a second such key adds to it
+  std::vector<Field> fields;  // For maps, in file order.
+  bool split = false;         // This map was created by "::" in a key, so later keys may add to it.
 
   bool scalar() const { return kind == Kind::boolean || kind == Kind::number || kind == Kind::text; }
-  const Value* find(std::string_view key) const;  // without regard to case; null: absent
+  const Value* find(std::string_view key) const;  // Case-insensitive. Returns null if the key is absent.
 };
 
 struct Value::Field {
@@ -37,14 +37,15 @@ struct Value::Field {
 
 std::string lower(std::string_view text);
 
-// Adds a field to a map, dividing the key at "::". invalid(config): there is one of that name already.
+// Adds a field to a map, splitting the key at "::". Fails with ErrorCode::invalid for a duplicate key.
 Result<void> add_field(Value& map, std::string_view key, Value value);
 
-// Parse a whole file. invalid(config) with the place in the text.
+// Parse a whole file. They fail with ErrorCode::invalid and the position of the problem.
 Result<Value> parse_json(std::string_view text);
 Result<Value> parse_yaml(std::string_view text);
 
-// By the extension: .json, .yaml, .yml; any other: JSON if it begins with '{', else YAML. `file` is for messages.
+// Chooses the format by the extension of `file` (.json, .yaml, .yml). Without a known extension, text that starts with
+// '{' is JSON and other text is YAML.
 Result<Value> parse_file(const std::string& file, std::string_view text);
 
 }  // namespace hansa::config

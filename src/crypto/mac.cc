@@ -14,10 +14,12 @@ namespace hansa::crypto {
 namespace {
 
 const unsigned char* bytes_of(std::string_view text) {
-  return reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data());  // null: "the key of before"
+  // Never return null, which OpenSSL interprets as "reuse the previous key".
+  return reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data());
 }
 
-// To be copied. Made once per process: OpenSSL 3 looks algorithms up by name, which costs more than the MAC.
+// Returns a prototype context for callers to duplicate. It is created once, because OpenSSL 3 looks up algorithms by
+// name, which costs more than computing the MAC.
 const EVP_MAC_CTX* hmac_sha256() {
   static const EVP_MAC_CTX* const pattern = [] {
     EVP_MAC* hmac = EVP_MAC_fetch(nullptr, "HMAC", nullptr);

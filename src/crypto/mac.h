@@ -1,4 +1,4 @@
-// HMAC-SHA256 (RFC 2104) for tokens that a client carries and must not be able to make.
+// HMAC-SHA256 (RFC 2104), used to sign tokens that clients must not be able to forge.
 #pragma once
 
 #include <string>
@@ -6,10 +6,10 @@
 
 namespace hansa::crypto {
 
-// The whole 32 bytes as lower-case hexadecimal.
+// Returns the full 32-byte MAC as lower-case hexadecimal.
 std::string hmac_sha256_hex(std::string_view key, std::string_view message);
 
-// Compares in a time that depends on the lengths only.
+// Compares two strings in a time that depends only on their lengths.
 bool equal_in_constant_time(std::string_view a, std::string_view b);
 
 }  // namespace hansa::crypto

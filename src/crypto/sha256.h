@@ -1,4 +1,4 @@
-// SHA-256 of bytes that come in pieces (snapshots with a checksum at their end). One thread.
+// Incremental SHA-256, used for the checksum at the end of a snapshot. Not thread-safe.
 #pragma once
 
 #include <memory>
@@ -17,7 +17,7 @@ class Sha256 {
   Sha256(const Sha256&) = delete;
   Sha256& operator=(const Sha256&) = delete;
   void add(ConstBytes bytes);
-  std::string finish();  // the 32 bytes; nothing may be added afterwards
+  std::string finish();  // Returns the raw 32-byte hash. Do not call add() afterwards.
 
  private:
   struct State;

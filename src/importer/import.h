@@ -1,11 +1,12 @@
-// Import: takes the content of OCI image layouts into a registry: those of a zot root directory, found at any depth, or a
-// single one. Blobs become hard links, so nothing is copied and the originals stay as they are; every byte is hashed
-// before it is believed, and records are made by the same use cases that serve a push.
+// Imports OCI image layouts into a registry: either a single layout, or all layouts at any depth of a zot root
+// directory.
 //
-// Symbolic links, pipes and devices in the place of a layout's files are refused.
+// Blobs are hard-linked, so nothing is copied and the originals are unchanged. Every blob is verified against its
+// digest, and metadata is written through the same code as for a push. Symbolic links, pipes and devices in place of a
+// layout's files are rejected.
 //
-// Tags (org.opencontainers.image.ref.name), manifests without a tag, nested indexes and referrers come along. A layout
-// that cannot be taken whole is named, and the others are taken.
+// The import includes tags (org.opencontainers.image.ref.name), untagged manifests, nested indexes and referrers. If a
+// layout cannot be imported completely, it is reported and the import continues with the others.
 #pragma once
 
 #include <functional>
@@ -17,23 +18,28 @@
 #include "io/executor.h"
 #include "registry/registry.h"
 
-namespace hansa::server {
+namespace hansa::importer {
 
-inline constexpr std::size_t max_index_file = 64 * 1024 * 1024;   // bytes of an index.json
-inline constexpr std::size_t max_layout_depth = 32;               // directories below the source, and nested indexes
-inline constexpr std::string_view import_marker = "imported";     // file in the root: its layouts were taken
-inline constexpr std::string_view import_begun = ".importing";    // file in the root: not all of them yet
-inline constexpr std::string_view taken_whole = "taken whole: ";  // in its lines from the second on: a layout's directory
+inline constexpr std::size_t max_index_file = 64 * 1024 * 1024;  // Maximum size of an index.json in bytes.
+inline constexpr std::size_t max_layout_depth = 32;              // Maximum nesting of directories, and of indexes.
+// This file in the data directory marks the import as done.
+inline constexpr std::string_view import_marker = "imported";
+// This file in the data directory marks the import as unfinished.
+inline constexpr std::string_view import_begun = ".importing";
+// From its second line on, the import marker lists each completely imported layout after this prefix.
+inline constexpr std::string_view complete_layout_prefix = "taken whole: ";
 
 struct ImportOptions {
-  std::string source;      // absolute
-  std::string repository;  // of a single layout at `source` itself; empty: the directory's name
-  bool copy = false;       // copy the bytes, for a source on another file system
-  bool overwrite = false;  // tags that show another image here; else they stay, and are named as problems
-  bool in_place = false;   // `source` is the registry's own root: what it took in before is left out
-  bool in_use = false;     // at a start: the registry has images already
-  bool shared = false;     // at a start: other members of a cluster serve meanwhile, and what they were pushed stays
-  // Asked a few times a second; true ends it early, and what was taken stays. Null: never.
+  std::string source;      // Absolute path.
+  std::string repository;  // For a layout at `source` itself. Empty means the directory's name.
+  bool copy = false;       // Copy blobs instead of linking them, as needed across file systems.
+  // Replace tags that point to another image. Otherwise they are kept and reported as problems.
+  bool overwrite = false;
+  bool in_place = false;  // `source` is the registry's data directory. Layouts that were imported earlier are skipped.
+  bool in_use = false;    // For import_at_start(): the registry already has images.
+  // For import_at_start(): other cluster members accept pushes meanwhile, and their tags must be kept.
+  bool shared = false;
+  // Optional, and polled a few times per second. Returning true stops the import and keeps what has been imported.
   std::function<bool()> stop = nullptr;
 };
 
@@ -42,38 +48,44 @@ struct ImportReport {
   std::size_t manifests = 0;
   std::size_t tags = 0;
   std::size_t blobs = 0;
-  std::vector<std::string> whole;     // directories of layouts that were taken without a problem
-  std::vector<std::string> problems;  // each names its file
-  // Of the problems: those that another try may not meet (no space, an outage, files of another user).
-  std::size_t passing = 0;
-  std::string barred;         // the first directory or file that this user may not read or link, and why; empty: none
-  bool behind_link = false;   // what is barred lies behind a symbolic link
-  std::size_t unchanged = 0;  // layouts that were left out: taken in before
+  std::vector<std::string> complete;  // Directories of the layouts that were imported without problems.
+  std::vector<std::string> problems;  // Each message names its file.
+  // How many of the problems a retry may resolve (full disk, outage, file permissions).
+  std::size_t transient_problems = 0;
+  // The first path that this user cannot read or link, with the reason. Empty if there is none.
+  std::string inaccessible;
+  bool behind_link = false;   // The inaccessible path is behind a symbolic link.
+  std::size_t unchanged = 0;  // Layouts that were skipped because they were imported earlier.
   bool stopped = false;
 };
 
-// Runs on `executor` and blocks the calling thread, which is none of its threads. An error: nothing could be begun;
-// conflict: another registry still uses the source. Of a root directory that was taken in before, only what changed since.
+// Runs the import on `executor` and blocks the caller, which must not be one of its threads. Fails only if the import
+// cannot start, for example with ErrorCode::conflict if another registry still uses the source. In a data directory
+// that was imported earlier, it imports only the layouts that have changed.
 Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
                                     Logger& log);
 
-// Takes the layouts that lie in a root directory when it is first used (a root of zot). Problems are logged. An error if
-// some may pass: the next start tries again, before a client could delete what would then come back (P8). denied if
-// this user may not read or link all of it: an empty registry would look as if nothing had been there. cancelled if it
-// was stopped: the next start goes on. Layouts that were changed since they were taken are named in the log.
+// Imports the layouts in a data directory on its first use, which migrates a zot root directory. Logs all problems. On
+// later starts it only logs the layouts that have changed since.
+//
+// Errors:
+// - ErrorCode::unavailable after transient problems. The next start retries before clients can connect, so that a retry
+//   never brings back a deleted image (P8).
+// - ErrorCode::denied if this user cannot read or link all files. Starting anyway would look like data loss.
+// - ErrorCode::cancelled if it was stopped. The next start continues.
 Result<void> import_at_start(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
                              Logger& log);
 
-// Whether an index.json was written after the layouts of `root` were taken in: there is more in it than was taken.
+// Returns whether the layout's index.json was modified after `root` was imported.
 bool changed_since_import(const std::string& root, const std::string& layout);
 
-// Notes in a root directory that its layouts are being taken: until all are, no start serves a part of them. `in_use`: as
-// in ImportOptions. Returns whether the registry was empty when that began, at a try before this one perhaps: its tags
-// are then those of the layouts as they were, and may be overwritten. conflict: another registry still uses the directory.
+// Marks the import of `root` as unfinished, so that no start serves a partial import. See ImportOptions for `in_use`.
+// Returns whether the registry was empty when the first attempt began. In that case all its tags came from the layouts
+// and may be overwritten. Fails with ErrorCode::conflict if another registry still uses the directory.
 Result<bool> begin_import(const std::string& root, bool in_use);
 
-// Notes in a root directory that its layouts were taken, so that what is deleted afterwards stays deleted (P8), and what
-// was not taken. Only for a report without problems that may pass.
+// Marks the import of `root` as done, so that images deleted later stay deleted (P8), and records the problems. The
+// report must not have transient problems.
 Result<void> write_import_marker(const std::string& root, const ImportReport& report);
 
-}  // namespace hansa::server
+}  // namespace hansa::importer

@@ -14,29 +14,29 @@
 #include "io/byte_source.h"
 #include "io/wait.h"
 
-namespace hansa::server {
+namespace hansa::importer {
 namespace {
 
-// denied: by the rights of files, which the operator can change.
-bool may_pass(ErrorCode code) {
+// ErrorCode::denied counts as transient because the operator can fix file permissions.
+bool is_transient(ErrorCode code) {
   using enum ErrorCode;
   return code == out_of_space || code == unavailable || code == too_many || code == timeout || code == conflict ||
          code == ambiguous || code == cancelled || code == denied;
 }
 
-constexpr std::size_t manifests_told = 1000;  // so many later the log says that it goes on
+constexpr std::size_t progress_log_interval = 1000;  // Manifests between two progress log lines.
 constexpr std::string_view tag_annotation = "org.opencontainers.image.ref.name";
 
-// `mode`: O_RDONLY, or O_RDWR for a file that is to be linked: the registry must own what it keeps. A symbolic link
-// would make another file of this machine, which may change or go, part of the registry; a pipe or a device may never
-// end.
+// Checks that `path` is a regular file that can be opened with `mode`. A file to be linked needs O_RDWR, because the
+// registry must own its files. Symbolic links are rejected because their target may change or vanish, and pipes and
+// devices because they may never end.
 Result<void> require_plain_file(const std::string& path, int mode) {
   std::error_code ignored;
   const auto type = std::filesystem::symlink_status(path, ignored).type();
   using enum std::filesystem::file_type;
   if (type != regular && type != not_found && type != none) {
     return make_error(ErrorCode::invalid, Subject::file,
-                      path + ": is no plain file; copy the layout with its links resolved (cp -rL)");
+                      path + ": not a regular file; copy the layout with its links resolved (cp -rL)");
   }
   const int file = ::open(path.c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
   if (file >= 0) {
@@ -59,14 +59,13 @@ Result<std::string> read_whole(const std::string& path, std::size_t limit) {
   if (stream.bad()) return make_error(ErrorCode::io, Subject::file, path + ": cannot be read");
   text.resize(static_cast<std::size_t>(stream.gcount()));
   if (text.size() > limit) {
-    return make_error(ErrorCode::too_large, Subject::file,
-                      path + ": has more than " + std::to_string(limit) + " bytes");
+    return make_error(ErrorCode::too_large, Subject::file, path + ": larger than " + std::to_string(limit) + " bytes");
   }
   text.shrink_to_fit();
   return text;
 }
 
-// A file as the body of an upload.
+// Reads a file as the body of an upload.
 class FileSource final : public io::ByteSource {
  public:
   explicit FileSource(std::string path) : path_(std::move(path)), stream_(path_, std::ios::binary) {}
@@ -86,7 +85,7 @@ class FileSource final : public io::ByteSource {
   std::ifstream stream_;
 };
 
-// nlohmann's non-throwing parse; a value that is discarded is no JSON.
+// Returns a discarded value instead of throwing if `text` is not JSON.
 nlohmann::json parse_text(std::string_view text) {
   return nlohmann::json::parse(text, nullptr, false);
 }
@@ -108,12 +107,13 @@ Result<LayoutIndex> parse_layout_index(std::string_view text) {
   LayoutIndex index;
   const auto rows = json.find("manifests");
   if (rows == json.end() || rows->is_null()) return index;
-  if (!rows->is_array()) return make_error(ErrorCode::invalid, Subject::file, "its \"manifests\" is no list");
+  if (!rows->is_array()) return make_error(ErrorCode::invalid, Subject::file, "\"manifests\" is not an array");
   for (const auto& row : *rows) {
-    const auto digest = row.is_object() ? oci::Digest::parse(text_of(row, "digest"))
-                                        : Result<oci::Digest>(make_error(ErrorCode::invalid, "a row is no object"));
+    const auto digest = row.is_object()
+                            ? oci::Digest::parse(text_of(row, "digest"))
+                            : Result<oci::Digest>(make_error(ErrorCode::invalid, "the entry is not an object"));
     if (!digest) {
-      index.problems.push_back("a row of \"manifests\" is left out: " + digest.error().message);
+      index.problems.push_back("skipped an entry of \"manifests\": " + digest.error().message);
       continue;
     }
     LayoutEntry& entry = index.entries.try_emplace(*digest, LayoutEntry{.row = index.entries.size()}).first->second;
@@ -125,7 +125,7 @@ Result<LayoutIndex> parse_layout_index(std::string_view text) {
     if (auto tag = oci::Tag::parse(name)) {
       entry.tags.push_back(std::move(*tag));
     } else {
-      index.problems.push_back("\"" + name + "\" is no tag; " + digest->text() + " is taken without it");
+      index.problems.push_back("\"" + name + "\" is not a valid tag; " + digest->text() + " is imported without it");
     }
   }
   return index;
@@ -140,9 +140,10 @@ std::string guess_media_type(std::string_view body) {
 
 namespace {
 
-// By the times of the manifests' files, which is when they were pushed; of the same time in the order of their rows, to
-// which zot adds at the end. Where repositories share manifests' files by links, their times are those of the linking.
-// Retention ranks what was pushed between two ticks by the order of its records.
+// Sorts the entries by push order, because retention ranks manifests from the same GC tick by the order of their
+// records. The modification time of a manifest's file is its push time. Ties keep the order of index.json, to which zot
+// appends. If manifest files are hard-linked between repositories, their times are meaningless and only that order is
+// used.
 std::vector<std::pair<oci::Digest, LayoutEntry>> in_order_of_push(const LayoutIndex& index, const std::string& layout) {
   std::vector<std::pair<oci::Digest, LayoutEntry>> out(index.entries.begin(), index.entries.end());
   std::map<oci::Digest, std::filesystem::file_time_type> times;
@@ -170,31 +171,31 @@ std::string with_tags(const std::vector<oci::Tag>& tags) {
 
 }  // namespace
 
-io::Task<void> Importer::run(std::vector<Layout> layouts) {
+io::Task<void> Importer::run(std::vector<OciLayout> layouts) {
   const io::TaskContext& context = co_await io::current_context();
-  for (const Layout& layout : layouts) {
-    taken_.clear();
+  for (const OciLayout& layout : layouts) {
+    imported_.clear();
     const std::size_t problems = report_.problems.size();
-    auto taken = co_await take_layout(layout);
+    auto imported = co_await import_layout(layout);
     report_.stopped = context.cancelled();
     if (report_.stopped) co_return;
-    if (taken) {
+    if (imported) {
       ++report_.repositories;
-      if (report_.problems.size() == problems) report_.whole.push_back(layout.path);
+      if (report_.problems.size() == problems) report_.complete.push_back(layout.path);
       log_.info("imported a repository", {{"repository", layout.repository.text()}, {"path", layout.path}});
     } else {
-      note(layout.path, taken.error());
+      report_problem(layout.path, imported.error());
     }
   }
 }
 
-void Importer::note(const std::string& what, const Error& error) {
+void Importer::report_problem(const std::string& what, const Error& error) {
   report_.problems.push_back(what + ": " + error.message);
-  if (may_pass(error.code)) ++report_.passing;
-  if (error.code == ErrorCode::denied && report_.barred.empty()) report_.barred = report_.problems.back();
+  if (is_transient(error.code)) ++report_.transient_problems;
+  if (error.code == ErrorCode::denied && report_.inaccessible.empty()) report_.inaccessible = report_.problems.back();
 }
 
-io::Task<Result<void>> Importer::take_layout(Layout layout) {
+io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
   auto read = [path = layout.path + "/index.json"] { return read_whole(path, max_index_file); };
   HANSA_CO_TRY(const std::string text, co_await io::blocking(io::Pool::disk, std::move(read)));
   auto index = parse_layout_index(text);
@@ -203,86 +204,87 @@ io::Task<Result<void>> Importer::take_layout(Layout layout) {
   const io::TaskContext& context = co_await io::current_context();
   for (const auto& [digest, entry] : in_order_of_push(*index, layout.path)) {
     if (context.cancelled()) break;
-    auto taken = co_await take_manifest(layout, digest, entry.media_type, entry.tags, max_layout_depth);
-    if (!taken) note(layout.path + ": the manifest " + digest.text() + with_tags(entry.tags), taken.error());
+    auto imported = co_await import_manifest(layout, digest, entry.media_type, entry.tags, max_layout_depth);
+    if (!imported)
+      report_problem(layout.path + ": the manifest " + digest.text() + with_tags(entry.tags), imported.error());
   }
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Importer::take_manifest(Layout layout, oci::Digest digest, std::string media_type,
-                                               std::vector<oci::Tag> tags, std::size_t depth) {
-  if (depth == 0) co_return make_error(ErrorCode::invalid, Subject::manifest, "indexes are nested too deep");
-  if (taken_.contains(digest) && tags.empty()) co_return Result<void>{};
+io::Task<Result<void>> Importer::import_manifest(OciLayout layout, oci::Digest digest, std::string media_type,
+                                                 std::vector<oci::Tag> tags, std::size_t depth) {
+  if (depth == 0) co_return make_error(ErrorCode::invalid, Subject::manifest, "indexes are nested too deeply");
+  if (imported_.contains(digest) && tags.empty()) co_return Result<void>{};
   auto read = [path = layout_file(layout.path, digest), digest]() -> Result<std::string> {
     HANSA_TRY(auto body, read_whole(path, oci::max_manifest_size));
     if (oci::Digest::compute(digest.algorithm(), as_bytes(body)) != digest) {
-      return make_error(ErrorCode::corrupt, Subject::manifest, path + ": its bytes are not those of its name");
+      return make_error(ErrorCode::corrupt, Subject::manifest, path + ": the content does not match the digest");
     }
     return body;
   };
   HANSA_CO_TRY(std::string body, co_await io::blocking(io::Pool::disk, std::move(read)));
   if (media_type.empty()) media_type = guess_media_type(body);
   HANSA_CO_TRY(auto manifest, oci::parse_manifest(media_type, as_bytes(body)));
-  HANSA_CO_CHECK(co_await take_parts(layout, std::move(manifest), depth));
+  HANSA_CO_CHECK(co_await import_references(layout, std::move(manifest), depth));
   HANSA_CO_CHECK(co_await put(layout.repository, digest, std::move(media_type), std::move(body), std::move(tags)));
-  if (taken_.insert(digest).second && ++report_.manifests % manifests_told == 0) {
-    log_.info("taking images in", {{"manifests", report_.manifests}, {"repository", layout.repository.text()}});
+  if (imported_.insert(digest).second && ++report_.manifests % progress_log_interval == 0) {
+    log_.info("import in progress", {{"manifests", report_.manifests}, {"repository", layout.repository.text()}});
   }
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Importer::take_parts(Layout layout, oci::Manifest manifest, std::size_t depth) {
+io::Task<Result<void>> Importer::import_references(OciLayout layout, oci::Manifest manifest, std::size_t depth) {
   for (const auto& blob : manifest.blobs) {
-    HANSA_CO_CHECK(co_await take_blob(layout, blob.digest));
+    HANSA_CO_CHECK(co_await import_blob(layout, blob.digest));
   }
   for (const auto& child : manifest.children) {
-    HANSA_CO_CHECK(co_await take_manifest(layout, child.digest, child.media_type, {}, depth - 1));
+    HANSA_CO_CHECK(co_await import_manifest(layout, child.digest, child.media_type, {}, depth - 1));
   }
-  // A non-distributable layer may lie elsewhere; where it is here, it stays with the image.
+  // A non-distributable layer need not be in the layout. Import it if it is.
   for (const auto& layer : manifest.foreign) {
-    auto look = [file = layout_file(layout.path, layer.digest)] {
+    auto check_exists = [file = layout_file(layout.path, layer.digest)] {
       std::error_code ignored;
       return std::filesystem::exists(file, ignored);
     };
-    const bool is_here = co_await io::blocking(io::Pool::disk, std::move(look));
+    const bool is_here = co_await io::blocking(io::Pool::disk, std::move(check_exists));
     if (!is_here) continue;
-    auto taken = co_await take_blob(layout, layer.digest);
-    if (!taken) note(layout.path + ": the layer " + layer.digest.text(), taken.error());
+    auto imported = co_await import_blob(layout, layer.digest);
+    if (!imported) report_problem(layout.path + ": the layer " + layer.digest.text(), imported.error());
   }
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Importer::take_blob(Layout layout, oci::Digest digest) {
-  if (taken_.contains(digest)) co_return Result<void>{};
-  auto present = co_await registry_.head_blob(who_, layout.repository, digest);
+io::Task<Result<void>> Importer::import_blob(OciLayout layout, oci::Digest digest) {
+  if (imported_.contains(digest)) co_return Result<void>{};
+  auto present = co_await registry_.head_blob(access_, layout.repository, digest);
   bool here = present.has_value();
   if (!here) {
-    // Many repositories share layers: those that are here already are only linked.
-    HANSA_CO_TRY(here, co_await registry_.mount_blob(who_, layout.repository, digest, std::nullopt));
+    // Repositories often share layers, so try to mount an existing blob first.
+    HANSA_CO_TRY(here, co_await registry_.mount_blob(access_, layout.repository, digest, std::nullopt));
   }
   if (!here) {
-    HANSA_CO_CHECK(co_await take_file(layout.repository, digest, layout_file(layout.path, digest)));
+    HANSA_CO_CHECK(co_await import_file(layout.repository, digest, layout_file(layout.path, digest)));
     ++report_.blobs;
   }
-  taken_.insert(digest);
+  imported_.insert(digest);
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Importer::take_file(oci::RepositoryName repository, oci::Digest digest, std::string path) {
-  auto look = [this, &path] { return require_plain_file(path, copy_ ? O_RDONLY : O_RDWR); };
-  Result<void> taken = co_await io::blocking(io::Pool::disk, std::move(look));
-  if (taken && copy_) {
+io::Task<Result<void>> Importer::import_file(oci::RepositoryName repository, oci::Digest digest, std::string path) {
+  auto check_file = [this, &path] { return require_plain_file(path, copy_ ? O_RDONLY : O_RDWR); };
+  Result<void> imported = co_await io::blocking(io::Pool::disk, std::move(check_file));
+  if (imported && copy_) {
     FileSource source(path);
-    taken = co_await registry_.push_blob(who_, std::move(repository), digest, source);
-  } else if (taken) {
-    taken = co_await registry_.adopt_blob(who_, std::move(repository), digest, path);
+    imported = co_await registry_.push_blob(access_, std::move(repository), digest, source);
+  } else if (imported) {
+    imported = co_await registry_.adopt_blob(access_, std::move(repository), digest, path);
   }
-  if (taken) co_return taken;
-  Error error = std::move(taken).error();
-  // Another user's file, another file system, or one without hard links.
+  if (imported) co_return imported;
+  Error error = std::move(imported).error();
+  // The file belongs to another user, is on another file system, or the file system has no hard links.
   if (!copy_ && (error.code == ErrorCode::denied || error.code == ErrorCode::unsupported)) {
     error.code = ErrorCode::denied;
-    error.message += "; with --copy it needs to be readable only";
+    error.message += "; with --copy the file only needs to be readable";
   }
   co_return std::move(error).with_context("the blob " + path);
 }
@@ -292,12 +294,12 @@ io::Task<Result<std::vector<oci::Tag>>> Importer::free_tags(oci::RepositoryName 
   if (overwrite_) co_return tags;
   std::vector<oci::Tag> free;
   for (oci::Tag& tag : tags) {
-    const auto there = co_await registry_.head_manifest(who_, repository, tag);
+    const auto there = co_await registry_.head_manifest(access_, repository, tag);
     if (!there && there.error().code != ErrorCode::not_found) co_return there.error();
     if (!there || there->digest == digest) {
       free.push_back(std::move(tag));
     } else {
-      report_.problems.push_back(repository.text() + ":" + tag.text() + " stays as it is, and does not become " +
+      report_.problems.push_back(repository.text() + ":" + tag.text() + " already exists and was not changed to " +
                                  digest.text() + "; --overwrite would replace it");
     }
   }
@@ -317,7 +319,7 @@ io::Task<Result<void>> Importer::put(oci::RepositoryName repository, oci::Digest
                                 .body = body,
                                 .if_match = {},
                                 .if_none_match = false};
-    auto pushed = co_await registry_.put_manifest(who_, repository, std::move(push));
+    auto pushed = co_await registry_.put_manifest(access_, repository, std::move(push));
     if (!pushed) co_return std::move(pushed).error();
     done += count;
     report_.tags += count;
@@ -325,4 +327,4 @@ io::Task<Result<void>> Importer::put(oci::RepositoryName repository, oci::Digest
   co_return Result<void>{};
 }
 
-}  // namespace hansa::server
+}  // namespace hansa::importer

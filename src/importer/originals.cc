@@ -5,15 +5,15 @@
 #include <set>
 
 #include "blob/disk/blob_paths.h"
-#include "oci/name.h"
 #include "importer/import.h"
+#include "oci/name.h"
 
-namespace hansa::server {
+namespace hansa::importer {
 namespace {
 
 namespace fs = std::filesystem;
 
-bool is_sound(const fs::path& path, const oci::Digest& digest) {
+bool matches_digest(const fs::path& path, const oci::Digest& digest) {
   std::ifstream stream(path, std::ios::binary);
   if (!stream.is_open()) return false;
   oci::Hasher hasher(digest.algorithm());
@@ -31,18 +31,18 @@ class Remover {
   OriginalsRemoved& out() { return out_; }
 
  private:
-  bool is_held(const fs::path& original, const oci::Digest& digest) {
+  bool registry_has(const fs::path& original, const oci::Digest& digest) {
     const fs::path own = own_.file(digest);
     std::error_code ignored;
-    if (sound_.contains(digest) || fs::equivalent(own, original, ignored)) return true;
-    return is_sound(own, digest) && sound_.insert(digest).second;
+    if (verified_.contains(digest) || fs::equivalent(own, original, ignored)) return true;
+    return matches_digest(own, digest) && verified_.insert(digest).second;
   }
-  // How many files stay.
+  // Returns the number of files that were kept.
   std::size_t remove_blobs(const fs::path& directory, const std::string& algorithm);
 
   const fs::path root_;
-  const blob::disk::Layout own_;
-  std::set<oci::Digest> sound_;  // files of the registry that were hashed
+  const blob::disk::BlobPaths own_;
+  std::set<oci::Digest> verified_;  // Registry files that have passed verification.
   OriginalsRemoved out_;
 };
 
@@ -52,42 +52,43 @@ std::size_t Remover::remove_blobs(const fs::path& directory, const std::string& 
   for (fs::directory_iterator entry(directory, ignored), end; entry != end; entry.increment(ignored)) {
     files.push_back(entry->path());
   }
-  std::size_t left = 0;
+  std::size_t kept = 0;
   for (const auto& file : files) {
     const auto digest = oci::Digest::parse(algorithm + ":" + file.filename().string());
-    const bool removed = digest && is_held(file, *digest) && fs::remove(file, ignored);
-    ++(removed ? out_.files : left);
+    const bool removed = digest && registry_has(file, *digest) && fs::remove(file, ignored);
+    ++(removed ? out_.files : kept);
   }
-  return left;
+  return kept;
 }
 
 void Remover::remove(const fs::path& layout) {
   std::error_code ignored;
-  if (!fs::is_regular_file(layout / "oci-layout", ignored)) return;  // it went before
+  if (!fs::is_regular_file(layout / "oci-layout", ignored)) return;  // Already removed.
   if (changed_since_import(root_.string(), layout.string())) {
-    out_.left.push_back((layout / "index.json").string() +
-                        ": written after it was taken in, so there are images that are not here; take them in first: "
-                        "hansa import " +
-                        root_.string() + " CONFIG");
+    out_.kept.push_back(
+        (layout / "index.json").string() +
+        ": modified after the import, so it may list images that the registry lacks; import them first: hansa import " +
+        root_.string() + " CONFIG");
     return;
   }
-  std::size_t left = 0;
+  std::size_t kept = 0;
   for (const auto algorithm : blob::disk::all_algorithms) {
     const std::string name(oci::to_string(algorithm));
-    left += remove_blobs(layout / "blobs" / name, name);
-    fs::remove(layout / "blobs" / name, ignored);  // this and what follows: if it is empty
+    kept += remove_blobs(layout / "blobs" / name, name);
+    fs::remove(layout / "blobs" / name, ignored);  // fs::remove() deletes a directory only if it is empty.
   }
-  if (left > 0) {
-    out_.left.push_back((layout / "blobs").string() + ": " + std::to_string(left) +
-                        " files that the registry does not hold: deleted there since, of no image, or missing or "
-                        "damaged in the registry; run `hansa scrub` first, and keep those that it names");
+  if (kept > 0) {
+    out_.kept.push_back((layout / "blobs").string() + ": " + std::to_string(kept) +
+                        " files that the registry does not have because they were deleted, are unreferenced, or are "
+                        "missing or corrupt there; run `hansa scrub` first and keep the files that it reports");
     return;
   }
   for (const char* name : {"blobs", ".uploads", "index.json", "oci-layout"}) fs::remove(layout / name, ignored);
   ++out_.layouts;
   const fs::path uploads = layout / ".uploads";
-  if (fs::exists(uploads, ignored)) out_.left.push_back(uploads.string() + ": unfinished uploads of another registry");
-  for (fs::path directory = layout; directory != root_ && fs::remove(directory, ignored);) directory = directory.parent_path();
+  if (fs::exists(uploads, ignored)) out_.kept.push_back(uploads.string() + ": unfinished uploads of another registry");
+  for (fs::path directory = layout; directory != root_ && fs::remove(directory, ignored);)
+    directory = directory.parent_path();
 }
 
 }  // namespace
@@ -96,24 +97,24 @@ Result<OriginalsRemoved> remove_originals(io::Disk& disk, const std::string& roo
   const std::string path = root + "/" + std::string(import_marker);
   std::ifstream marker(path);
   if (!marker.is_open()) {
-    return make_error(ErrorCode::not_found, Subject::file, path + ": there is none, so nothing here was taken in");
+    return make_error(ErrorCode::not_found, Subject::file, path + ": no such file, so nothing was imported here");
   }
   HANSA_TRY(const auto lock, disk.lock(root));
   Remover remover(root);
   std::string line;
-  std::getline(marker, line);  // says what it is
+  std::getline(marker, line);  // Skip the heading.
   bool names_any = false;
-  while (std::getline(marker, line) && line.starts_with(taken_whole)) {
+  while (std::getline(marker, line) && line.starts_with(complete_layout_prefix)) {
     names_any = true;
-    const auto name = oci::RepositoryName::parse(line.substr(taken_whole.size()));
+    const auto name = oci::RepositoryName::parse(line.substr(complete_layout_prefix.size()));
     if (name) remover.remove(fs::path(root) / name->text());
   }
   if (!names_any) {
     return make_error(
         ErrorCode::unsupported, Subject::file,
-        path + " names no layout that was taken in whole, so nothing is removed; it says what was not taken");
+        path + " lists no completely imported layout, so nothing was removed; see that file for the problems");
   }
   return std::move(remover.out());
 }
 
-}  // namespace hansa::server
+}  // namespace hansa::importer

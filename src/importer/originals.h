@@ -1,5 +1,5 @@
-// Originals: the image layouts in a root directory that its registry has taken in (import.h). They are further names of
-// the same bytes, so what is deleted in the registry keeps its space for as long as they lie there.
+// Removes the original OCI layouts from a data directory after an import (see import.h). The originals are hard links
+// to the registry's blobs, so deleting an image frees no space while they exist.
 #pragma once
 
 #include <cstddef>
@@ -9,17 +9,17 @@
 #include "base/result.h"
 #include "io/disk.h"
 
-namespace hansa::server {
+namespace hansa::importer {
 
 struct OriginalsRemoved {
   std::size_t layouts = 0;
   std::size_t files = 0;
-  std::vector<std::string> left;  // what stays, and why
+  std::vector<std::string> kept;  // Paths that were kept, each with the reason.
 };
 
-// Of the layouts that were taken in without a problem, as the file `imported` notes them, removes the blobs that the
-// registry holds itself: the same files, or such whose bytes are hashed now. What it does not hold stays. conflict: a
-// server runs on this directory. Blocks.
+// Removes the layouts that the import marker lists as completely imported. A blob is removed only if the registry has
+// the same file or a copy that passes verification. Fails with ErrorCode::conflict if a server runs on `root`. Blocks
+// the calling thread.
 Result<OriginalsRemoved> remove_originals(io::Disk& disk, const std::string& root);
 
-}  // namespace hansa::server
+}  // namespace hansa::importer

@@ -1,4 +1,4 @@
-// ByteSource: bytes that arrive in order: a request body, a peer's answer, a file being imported.
+// A sequential stream of bytes, such as a request body, a peer's response or a file being imported.
 #pragma once
 
 #include "base/bytes.h"
@@ -10,13 +10,15 @@ namespace hansa::io {
 class ByteSource {
  public:
   virtual ~ByteSource() = default;
-  // Waits for at least one byte and fills at most out.size(); 0 means the end. An implementation fills as much as it
-  // can get without long waits. After an error or the end it is not read again.
-  // Errors: disconnected, timeout, too_large, cancelled. `out` stays valid until the task ends.
+  // Waits for at least one byte, reads up to out.size() bytes and returns the count, or 0 at the end of the stream.
+  // Implementations read as much as is available without a long wait. Fails with disconnected, timeout, too_large or
+  // cancelled.
+  //
+  // The caller must keep `out` valid until the task ends, and must not read again after an error or the end.
   virtual Task<Result<std::size_t>> read(Bytes out) = 0;
 };
 
-// A source over bytes in memory, for tests and small bodies. Does not own them.
+// Reads from memory that the caller owns. Used for tests and small bodies.
 class MemorySource final : public ByteSource {
  public:
   explicit MemorySource(ConstBytes bytes) : rest_(bytes) {}

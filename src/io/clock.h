@@ -1,4 +1,5 @@
-// Clock: the only source of time. Thread-safe, never fails. Timers belong to the Executor.
+// The interface through which all code reads the time. Its methods are thread-safe and never fail. For timers, see
+// Executor.
 #pragma once
 
 #include "io/time.h"

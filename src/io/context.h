@@ -1,10 +1,11 @@
-// TaskContext: what a tree of tasks shares: its executor and whether it was cancelled.
+// TaskContext holds the state that a tree of tasks shares: the executor and the cancellation flag.
 //
-// A tree waits for at most one thing at a time (its leaf). cancel() marks the tree and tells the leaf, which then
-// completes early with ErrorCode::cancelled; every later wait of the tree completes so at once. Work that cannot be
-// interrupted (a blocking call) finishes first. Contexts nest: a deadline runs its task in a child.
+// A tree waits for at most one operation at a time, called its leaf. cancel() sets the flag and interrupts the leaf,
+// which completes early with ErrorCode::cancelled. Later waits fail the same way immediately. Work that cannot be
+// interrupted, such as a blocking call, finishes first. Contexts nest. For example, with_deadline() runs its task in a
+// child context.
 //
-// Thread rule: everything here happens on the executor's thread.
+// Thread safety: use only on the executor's thread.
 #pragma once
 
 #include "base/assert.h"
@@ -13,7 +14,7 @@ namespace hansa::io {
 
 class Executor;
 
-// Something that a task waits for and that can be asked to stop waiting.
+// A pending operation that can be cancelled.
 class Waiting {
  public:
   virtual void cancel_wait() = 0;
@@ -44,9 +45,9 @@ class TaskContext final : private Waiting {
     if (leaf_ != nullptr) leaf_->cancel_wait();
   }
 
-  // For awaitables: announce and withdraw what the tree waits for.
+  // Registers the operation that the tree waits for. Awaitables call this, and end_wait() when the operation ends.
   void begin_wait(Waiting& leaf) {
-    HANSA_ASSERT(leaf_ == nullptr, "a tree of tasks waits for one thing at a time");
+    HANSA_ASSERT(leaf_ == nullptr, "a task tree waits for only one operation at a time");
     leaf_ = &leaf;
   }
   void end_wait() { leaf_ = nullptr; }

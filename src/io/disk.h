@@ -1,10 +1,14 @@
-// Disk: the file system, as far as Hansa uses it. Calls block: use them from a blocking pool or at start-up,
-// never on an event loop. Thread-safe. Paths are absolute.
+// The file system interface. Paths are absolute. All calls block, so make them on a blocking pool or during startup,
+// never on an event loop.
 //
-// Durability: File::sync() makes the file's bytes and length durable; a name (created, renamed, linked, removed) is
-// durable only after sync_directory() of its directory. After a failed sync() the file's contents are unknown for good:
-// a later successful sync() proves nothing, so the caller gives the file up (P1).
-// ENOSPC is ErrorCode::out_of_space, a missing file not_found, an existing one exists, anything else io.
+// Durability: File::sync() makes a file's contents and length durable. Creating, renaming, linking or removing a file
+// is durable only after sync_directory() on its directory. After sync() fails, the contents are unknown even if a later
+// sync() succeeds, so the caller must abandon the file (P1).
+//
+// Errors: out_of_space for ENOSPC, not_found for a missing file, exists for an existing one. See errno_error() for the
+// rest.
+//
+// Thread safety: all methods may be called from any thread.
 #pragma once
 
 #include <cstdint>
@@ -18,32 +22,32 @@
 namespace hansa::io {
 
 enum class OpenMode : std::uint8_t {
-  read,            // existing file, for reading
-  write,           // existing file, for reading and writing
-  create,          // read and write, made if absent
-  create_new,      // read and write, must not exist (ErrorCode::exists)
-  create_private,  // as create; only its owner may read it from then on (keys, secrets)
+  read,            // Opens an existing file for reading.
+  write,           // Opens an existing file for reading and writing.
+  create,          // Like write, but creates the file if it is missing.
+  create_new,      // Like create, but fails with ErrorCode::exists if the file exists.
+  create_private,  // Like create, but restricts the file to its owner. Used for keys and secrets.
 };
 
-// An open file. Reads and writes at an offset; safe from several threads at once.
+// An open file with positional reads and writes. Several threads may use it concurrently.
 class File {
  public:
-  virtual ~File() = default;  // closes; never syncs
-  // Bytes read; fewer than asked for only at the end of the file.
+  virtual ~File() = default;  // Closes the file without syncing it.
+  // Returns the number of bytes read, which is less than out.size() only at the end of the file.
   virtual Result<std::size_t> read(std::uint64_t offset, Bytes out) = 0;
-  // All bytes or an error; after an error the range holds anything.
+  // Writes all of `data`. After an error the contents of the range are undefined.
   virtual Result<void> write(std::uint64_t offset, ConstBytes data) = 0;
-  // As write(), but past the page cache (direct I/O) where the file system is good at that, and address, offset and
-  // length are multiples of direct_alignment. No more durable for it. REQUIRES: no other call on this file meanwhile.
+  // Like write(), but bypasses the page cache if the file system handles direct I/O well and the address, offset and
+  // length are multiples of direct_alignment. The data still needs sync(). REQUIRES: no concurrent call on this file.
   virtual Result<void> write_direct(std::uint64_t offset, ConstBytes data) { return write(offset, data); }
   virtual Result<void> sync() = 0;
-  // Starts write-back of a range without waiting, so that a later sync() is short. A hint, nothing more.
+  // Starts asynchronous write-back of a range to shorten a later sync(). This is only a hint.
   virtual void start_writeback(std::uint64_t offset, std::uint64_t length) = 0;
   virtual Result<void> truncate(std::uint64_t length) = 0;
   virtual Result<std::uint64_t> size() = 0;
-  // Names that the file has now; 0: all were removed.
+  // Returns the number of hard links, which is 0 if the file has been removed.
   virtual Result<std::uint64_t> links() = 0;
-  // The descriptor for sendfile, owned by this object; -1 where there is none (simulator).
+  // Returns the descriptor for sendfile, or -1 in the simulator. This object keeps ownership.
   virtual int descriptor() const = 0;
 };
 
@@ -59,16 +63,17 @@ struct DirectoryEntry {
 };
 
 struct DiskSpace {
-  std::uint64_t total = 0;      // bytes
-  std::uint64_t available = 0;  // bytes that this process may still write
+  std::uint64_t total = 0;      // Bytes.
+  std::uint64_t available = 0;  // Bytes that this process can still write.
 };
 
-// Held until destroyed. Another process (or another holder here) is refused meanwhile.
+// An exclusive lock on a directory, released on destruction. It excludes other processes and other callers in this
+// process.
 class DirectoryLock {
  public:
   virtual ~DirectoryLock() = default;
-  // Whether the path still leads to what was locked: false once another disk was mounted over it, or it was moved away.
-  // True where that cannot be told. Thread-safe.
+  // Returns false if the path no longer leads to the locked directory, because it was moved or another disk was mounted
+  // over it. Returns true if that cannot be determined. Thread-safe.
   virtual bool in_place() const { return true; }
 };
 
@@ -76,20 +81,20 @@ class Disk {
  public:
   virtual ~Disk() = default;
   virtual Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) = 0;
-  // Replaces `to` if it exists, atomically.
+  // Renames a file, atomically replacing `to` if it exists.
   virtual Result<void> rename(const std::string& from, const std::string& to) = 0;
-  // Hard link; ErrorCode::exists if `to` does.
+  // Creates a hard link. Fails with ErrorCode::exists if `to` exists.
   virtual Result<void> link(const std::string& from, const std::string& to) = 0;
-  // A file or an empty directory.
+  // Removes a file or an empty directory.
   virtual Result<void> remove(const std::string& path) = 0;
-  // With all parents; fine if it exists. Every directory made is synced into its parent.
+  // Creates a directory and any missing parents, and syncs the parent of each. Succeeds if the directory exists.
   virtual Result<void> make_directories(const std::string& path) = 0;
   virtual Result<void> sync_directory(const std::string& path) = 0;
-  // Entries sorted by name, without "." and "..".
+  // Returns the entries sorted by name, without "." and "..".
   virtual Result<std::vector<DirectoryEntry>> list(const std::string& path) = 0;
   virtual Result<FileInfo> info(const std::string& path) = 0;
   virtual Result<DiskSpace> space(const std::string& path) = 0;
-  // Takes `directory`/.lock. ErrorCode::conflict, with the other holder's process id, if it is taken.
+  // Locks `directory`/.lock. If it is already locked, fails with ErrorCode::conflict and names the owning process.
   virtual Result<std::unique_ptr<DirectoryLock>> lock(const std::string& directory) = 0;
 };
 

@@ -1,8 +1,10 @@
-// Executor: one thread of execution that runs coroutines (in the server one event loop per core; in the simulator
-// the whole world), its timers, and the way to blocking work.
+// An Executor runs coroutines and timers on one thread and dispatches blocking work to thread pools. The server has one
+// executor per core. The simulator runs all executors on a single thread.
 //
-// Thread rule: post() and run_blocking() may be called from any thread; timers only from the executor's own.
-// Work handed in must not throw. An Executor outlives every task that runs on it.
+// Submitted work must not throw. An executor must outlive every task that runs on it.
+//
+// Thread safety: post() and run_blocking() may be called from any thread, the timer methods only from the executor's
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -12,15 +14,15 @@
 
 namespace hansa::io {
 
-// Pools of blocking work: one per kind, bounded, none waiting for another's.
+// Each kind of blocking work has its own bounded thread pool, so that one kind cannot delay another.
 enum class Pool : std::uint8_t {
-  disk,      // reads, writes, hashing of bodies
-  sync,      // fsync and renames: few at a time
-  metadata,  // reads of the store that may touch the disk for long
-  auth,      // password hashes
-  upkeep,    // scrub, sweeps
-  names,     // lookups of host names, which may hang for long
-  programs,  // other programs that the node keeps: their start, their end, their directories
+  disk,         // File reads and writes, and hashing of bodies.
+  sync,         // fsync and rename, with low concurrency.
+  metadata,     // Metadata reads that may wait a long time for the disk.
+  auth,         // Password hashing.
+  maintenance,  // Scrubs and sweeps.
+  names,        // Host name resolution, which can hang for a long time.
+  programs,     // Starting and stopping child processes, and managing their directories.
 };
 
 using Work = std::move_only_function<void()>;
@@ -29,13 +31,13 @@ using TimerId = std::uint64_t;
 class Executor {
  public:
   virtual ~Executor() = default;
-  // Runs `work` on this executor's thread, later, in the order of the calls.
+  // Queues `work` to run on this executor's thread, in FIFO order.
   virtual void post(Work work) = 0;
-  // Fires once after `delay`, on this thread.
+  // Runs `fire` once on this executor's thread after `delay`.
   virtual TimerId start_timer(Duration delay, Work fire) = 0;
-  // The timer will not fire, if it has not fired yet; an id that is gone is ignored.
+  // Cancels a timer. Does nothing if it has already fired or been cancelled.
   virtual void cancel_timer(TimerId id) = 0;
-  // Runs `work` on a thread of `pool` (the simulator: inline, after a drawn delay). A full queue makes the work wait.
+  // Runs `work` on a thread of `pool`, queueing it if all are busy. The simulator runs it inline after a random delay.
   virtual void run_blocking(Pool pool, Work work) = 0;
   virtual bool on_this_thread() const = 0;
 };

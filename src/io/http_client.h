@@ -1,6 +1,8 @@
-// HttpClient: requests to servers outside the cluster (upstream registries, S3, OIDC providers, webhooks).
-// Declared now so that rooms can depend on it; the real one is libcurl's multi interface, the simulator answers from
-// a script. Thread rule: call from an executor's thread. Deadlines and cancellation come from the task's context.
+// The interface for requests to servers outside the cluster, such as upstream registries, S3, OIDC providers and
+// webhooks. The simulator implements it with scripted responses. The production implementation is planned on libcurl's
+// multi interface. Deadlines and cancellation come from the task's context.
+//
+// Thread safety: call from an executor's thread.
 #pragma once
 
 #include <cstdint>
@@ -19,20 +21,20 @@ struct HttpExchange {
   std::string method = "GET";
   std::string url;
   std::vector<std::pair<std::string, std::string>> headers;
-  std::shared_ptr<ByteSource> body;  // null: none
+  std::shared_ptr<ByteSource> body;  // Null if there is no body.
   std::uint64_t body_size = 0;
 };
 
 struct HttpAnswer {
   int status = 0;
   std::vector<std::pair<std::string, std::string>> headers;
-  std::shared_ptr<ByteSource> body;  // read to the end or dropped (closes the connection)
+  std::shared_ptr<ByteSource> body;  // Dropping it before the end closes the connection.
 };
 
 class HttpClient {
  public:
   virtual ~HttpClient() = default;
-  // An answer of any status, once its headers are complete; errors are of the transport only.
+  // Returns the response, whatever its status, once the headers have arrived. Fails only on transport errors.
   virtual Task<Result<HttpAnswer>> send(HttpExchange request) = 0;
 };
 

@@ -1,5 +1,5 @@
-// LogRateLimiter: when to say something about what may happen very often: at once, and then no more than once in a while.
-// Not thread-safe.
+// Limits log lines about a frequent event. The first event is logged immediately, and later ones at most once per
+// interval. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -9,26 +9,26 @@
 
 namespace hansa::io {
 
-inline constexpr Duration log_pace = std::chrono::minutes(1);  // between two log lines about the same trouble
+inline constexpr Duration default_log_interval = std::chrono::minutes(1);
 
 class LogRateLimiter {
  public:
-  explicit LogRateLimiter(Duration gap = log_pace) : gap_(gap) {}
+  explicit LogRateLimiter(Duration interval = default_log_interval) : interval_(interval) {}
 
-  // Counts an event. How many there were since the last that was said, this one included, if it is time to say so.
+  // Counts an event. If it should be logged, returns the number of events since the last log line, including this one.
   std::optional<std::uint64_t> count(BootTime now) {
-    ++unsaid_;
-    if (said_ && now - *said_ < gap_) return std::nullopt;
-    said_ = now;
-    const std::uint64_t events = unsaid_;
-    unsaid_ = 0;
+    ++unlogged_;
+    if (last_logged_ && now - *last_logged_ < interval_) return std::nullopt;
+    last_logged_ = now;
+    const std::uint64_t events = unlogged_;
+    unlogged_ = 0;
     return events;
   }
 
  private:
-  Duration gap_;
-  std::optional<BootTime> said_;
-  std::uint64_t unsaid_ = 0;
+  Duration interval_;
+  std::optional<BootTime> last_logged_;
+  std::uint64_t unlogged_ = 0;
 };
 
 }  // namespace hansa::io

@@ -5,15 +5,15 @@
 namespace hansa::io {
 namespace {
 
-TEST(LogRateLimiter, TheFirstIsSaidAtOnceAndTheRestTogether) {
-  LogRateLimiter pace(10s);
+TEST(LogRateLimiter, LogsFirstEventImmediatelyAndBatchesTheRest) {
+  LogRateLimiter limiter(10s);
   const auto at = [](Duration since) { return BootTime{since}; };
-  EXPECT_EQ(pace.count(at(5s)), 1U);
-  EXPECT_EQ(pace.count(at(5s)), std::nullopt);
-  EXPECT_EQ(pace.count(at(14s)), std::nullopt);
-  EXPECT_EQ(pace.count(at(15s)), 3U);
-  EXPECT_EQ(pace.count(at(16s)), std::nullopt);
-  EXPECT_EQ(pace.count(at(60s)), 2U);
+  EXPECT_EQ(limiter.count(at(5s)), 1U);
+  EXPECT_EQ(limiter.count(at(5s)), std::nullopt);
+  EXPECT_EQ(limiter.count(at(14s)), std::nullopt);
+  EXPECT_EQ(limiter.count(at(15s)), 3U);
+  EXPECT_EQ(limiter.count(at(16s)), std::nullopt);
+  EXPECT_EQ(limiter.count(at(60s)), 2U);
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
-// PeerNetwork: requests between the members of a cluster (blob bytes and forwarded upload requests; never metadata).
-// Declared now so that `cluster` and the simulator have their seam. The real one speaks authenticated HTTP/1.1, the
-// simulated one delays, drops, repeats and reorders.
+// The interface for requests between cluster members. It carries blob data and forwarded upload requests, never
+// metadata. The production implementation uses authenticated HTTP/1.1. The simulated one delays, drops, duplicates and
+// reorders messages.
 //
-// Delivery is at most once per call; a lost answer is ErrorCode::ambiguous for the caller.
+// Each call is delivered at most once. If the response is lost, the call fails with ErrorCode::ambiguous.
 #pragma once
 
 #include <cstdint>
@@ -20,14 +20,14 @@ namespace hansa::io {
 using NodeId = Strong<struct NodeIdTag, std::string>;
 
 struct PeerRequest {
-  std::string verb;                  // one of the peer protocol's verbs, e.g. "blob.get"
-  std::string arguments;             // compact JSON
-  std::shared_ptr<ByteSource> body;  // null: none
+  std::string verb;                  // A verb of the peer protocol, such as "blob.get".
+  std::string arguments;             // Compact JSON.
+  std::shared_ptr<ByteSource> body;  // Null if there is no body.
 };
 
 struct PeerResponse {
-  std::string result;                // compact JSON
-  std::shared_ptr<ByteSource> body;  // null: none
+  std::string result;                // Compact JSON.
+  std::shared_ptr<ByteSource> body;  // Null if there is no body.
 };
 
 class PeerNetwork {
@@ -35,7 +35,7 @@ class PeerNetwork {
   using Handler = std::function<Task<Result<PeerResponse>>(NodeId from, PeerRequest request)>;
   virtual ~PeerNetwork() = default;
   virtual Task<Result<PeerResponse>> call(NodeId to, PeerRequest request) = 0;
-  // Sets what answers the peers' calls; once, before the node announces itself.
+  // Sets the handler for incoming calls. Call it once, before the node registers with the cluster.
   virtual void serve(Handler handler) = 0;
 };
 

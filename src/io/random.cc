@@ -17,8 +17,8 @@ std::uint64_t Random::next() {
 }
 
 std::uint64_t Random::below(std::uint64_t bound) {
-  HANSA_ASSERT(bound > 0, "an empty range has no element to draw");
-  // Values under `threshold` would make small results likelier; draw again.
+  HANSA_ASSERT(bound > 0, "the range must not be empty");
+  // Reject values below `threshold` to avoid modulo bias.
   const std::uint64_t threshold = -bound % bound;
   for (;;) {
     const std::uint64_t value = next();

@@ -1,5 +1,5 @@
-// Random: the only source of randomness. Thread-safe. The real one is the kernel's generator and fit for secrets;
-// the simulator's is a stream drawn from the seed.
+// The interface through which all code obtains randomness. The production implementation uses the kernel's generator
+// and is suitable for secrets. The simulator derives its stream from the seed. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +15,9 @@ class Random {
   virtual void fill(Bytes out) = 0;
 
   std::uint64_t next();
-  // Uniform in [0, bound). REQUIRES: bound > 0.
+  // Returns a uniformly distributed value in [0, bound). REQUIRES: bound > 0.
   std::uint64_t below(std::uint64_t bound);
-  // `bytes` random bytes as lower-case hexadecimal: nonces, operation ids, session ids.
+  // Returns `bytes` random bytes as lower-case hexadecimal, for nonces, operation ids and session ids.
   std::string hex(std::size_t bytes);
 };
 

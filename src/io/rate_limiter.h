@@ -1,43 +1,43 @@
-// RateLimiter: so many bytes a second for all who share it, and a source that keeps to it.
+// A bandwidth limit shared by several transfers, and a ByteSource that obeys such a limit.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 
+#include "base/mutex.h"
 #include "io/byte_source.h"
 #include "io/time.h"
 #include "io/wait.h"
-#include "base/mutex.h"
 
 namespace hansa::io {
 
-// Thread-safe. Without I/O and without a clock of its own.
+// Performs no I/O and reads no clock. Thread-safe.
 class RateLimiter {
  public:
-  explicit RateLimiter(std::uint64_t bytes_per_second) : rate_(bytes_per_second) {}  // 0: no limit
+  explicit RateLimiter(std::uint64_t bytes_per_second) : rate_(bytes_per_second) {}  // A rate of 0 disables the limit.
 
-  // `bytes` have come: how long to wait before the next ones are asked for. What was not used lately is given later,
-  // for at most a tenth of a second.
+  // Accounts for `bytes` that were transferred and returns how long to wait before the next read. At most 100 ms of
+  // unused bandwidth carries over.
   Duration take(std::uint64_t bytes, MonotonicTime now);
 
  private:
   const std::uint64_t rate_;
   Mutex mutex_;
-  MonotonicTime free_at_;
+  MonotonicTime free_at_ HANSA_GUARDED_BY(mutex_);
 };
 
-// Asks `held` after each read how long to wait before the next one.
+// Calls `delay` with the size of each read, and waits for the returned duration before the next read.
 class RateLimitedSource final : public ByteSource {
  public:
-  using Held = std::function<Duration(std::size_t bytes)>;
-  RateLimitedSource(std::shared_ptr<ByteSource> source, Held held)
-      : source_(std::move(source)), held_(std::move(held)) {}
+  using DelayFunction = std::function<Duration(std::size_t bytes)>;
+  RateLimitedSource(std::shared_ptr<ByteSource> source, DelayFunction delay)
+      : source_(std::move(source)), delay_(std::move(delay)) {}
   Task<Result<std::size_t>> read(Bytes out) override;
 
  private:
   std::shared_ptr<ByteSource> source_;
-  Held held_;
+  DelayFunction delay_;
   Duration wait_{};
 };
 

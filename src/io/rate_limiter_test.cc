@@ -9,24 +9,24 @@ using namespace std::chrono_literals;
 
 constexpr MonotonicTime start{1h};
 
-TEST(RateLimiter, GivesAsManyBytesASecondAsItMayToAllTogether) {
-  RateLimiter throttle(1000);
+TEST(RateLimiter, EnforcesRate) {
+  RateLimiter limiter(1000);
   MonotonicTime now = start;
-  for (int i = 0; i < 100; ++i) now = now + throttle.take(100, now);
+  for (int i = 0; i < 100; ++i) now = now + limiter.take(100, now);
   EXPECT_GE(now - start, 9900ms);
   EXPECT_LE(now - start, 10s);
 }
 
-TEST(RateLimiter, WhatWasNotUsedIsGivenLaterForAMomentOnly) {
-  RateLimiter throttle(1000);
-  throttle.take(1000, start);
-  EXPECT_EQ(throttle.take(100, start + 1h), 0ns);
-  EXPECT_EQ(throttle.take(100, start + 1h), 100ms);
+TEST(RateLimiter, UnusedBandwidthCarriesOverOnlyBriefly) {
+  RateLimiter limiter(1000);
+  limiter.take(1000, start);
+  EXPECT_EQ(limiter.take(100, start + 1h), 0ns);
+  EXPECT_EQ(limiter.take(100, start + 1h), 100ms);
 }
 
-TEST(RateLimiter, NothingIsHeldWithoutALimit) {
-  RateLimiter throttle(0);
-  EXPECT_EQ(throttle.take(1ULL << 40, start), 0ns);
+TEST(RateLimiter, ZeroRateNeverDelays) {
+  RateLimiter limiter(0);
+  EXPECT_EQ(limiter.take(1ULL << 40, start), 0ns);
 }
 
 }  // namespace

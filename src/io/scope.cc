@@ -4,7 +4,7 @@
 
 namespace hansa::io {
 
-// The coroutine at the root of a spawned tree. Its frame frees itself at the end.
+// The root coroutine of a spawned task tree. Its frame is destroyed when it completes.
 struct TaskScope::Root {
   struct promise_type {
     TaskContext* context = nullptr;
@@ -12,14 +12,14 @@ struct TaskScope::Root {
     std::suspend_always initial_suspend() const noexcept { return {}; }
     std::suspend_never final_suspend() const noexcept { return {}; }
     void return_void() const noexcept {}
-    // Operating errors are values; an exception here is a bug, and going on could damage data.
+    // Operational errors are returned as values. An exception is a bug, and continuing could damage data.
     void unhandled_exception() const noexcept { std::terminate(); }
   };
   std::coroutine_handle<promise_type> handle;
 };
 
 TaskScope::~TaskScope() {
-  HANSA_ASSERT(entries_.empty(), "close() the scope before its owner dies");
+  HANSA_ASSERT(entries_.empty(), "close() the scope before destroying it");
 }
 
 TaskScope::Root TaskScope::run(TaskScope& scope, std::list<Entry>::iterator entry, Task<void> task) {
@@ -48,7 +48,7 @@ void TaskScope::finished(std::list<Entry>::iterator entry) {
 
 void TaskScope::cancel() {
   cancelled_ = true;
-  // A cancelled leaf completes by a posted resumption, so no entry disappears during this loop.
+  // A cancelled task resumes through post(), so no entry is erased during this loop.
   for (auto& entry : entries_) entry.context.cancel();
 }
 

@@ -1,10 +1,11 @@
-// TaskScope: owns the tasks that one object starts, so that the object outlives them.
+// TaskScope owns the tasks that an object starts, and ensures that the object outlives them.
 //
-//   scope.spawn("sweep", sweep_loop());   // starts soon, on the scope's executor
-//   co_await scope.close();               // cancels all and waits for their end
+//   scope.spawn("sweep", sweep_loop());   // Posts the task to the scope's executor.
+//   co_await scope.close();               // Cancels all tasks and waits for them.
 //
-// The destructor asserts that nothing runs any more. An exception that leaves a task is a bug and stops the process.
-// Thread rule: the executor's thread only.
+// The destructor asserts that no task is running. An exception that escapes a task terminates the process.
+//
+// Thread safety: use only on the executor's thread.
 #pragma once
 
 #include <list>
@@ -22,16 +23,17 @@ class TaskScope {
   TaskScope(const TaskScope&) = delete;
   TaskScope& operator=(const TaskScope&) = delete;
 
-  // `name` must be a literal: it is kept for diagnosis. After close() has begun the task still starts, cancelled.
+  // Starts `task`. `name` is stored for debugging and must be a string literal. A task spawned after cancel() or
+  // close() still starts, but is already cancelled.
   void spawn(std::string_view name, Task<void> task);
 
-  // Asks every task to stop; does not wait. Idempotent.
+  // Cancels all tasks without waiting for them. Idempotent.
   void cancel();
 
-  // Cancels and waits until every task has ended. Call once.
+  // Cancels all tasks and waits for them to end. Call it once.
   Task<void> close();
 
-  // Waits until every task has ended by itself (drain). A cancelled caller cancels them, and still waits.
+  // Waits for all tasks to end. If the caller is cancelled, cancels the tasks and keeps waiting.
   Task<void> join();
 
   std::size_t running() const { return entries_.size(); }

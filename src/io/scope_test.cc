@@ -1,4 +1,4 @@
-// TaskScope: nothing outlives it, nothing is lost in it.
+// Tests that a TaskScope runs, cancels and waits for all of its tasks.
 #include "io/scope.h"
 
 #include <gtest/gtest.h>
@@ -23,7 +23,7 @@ Task<void> sleep_and_note(Duration duration, std::string* seen) {
   *seen += slept ? "done " : "stopped ";
 }
 
-TEST_F(ScopeTest, ASpawnedTaskStartsSoonAndNotAtOnce) {
+TEST_F(ScopeTest, SpawnStartsTaskAsynchronously) {
   std::string seen;
   TaskScope scope(executor);
   scope.spawn("task", sleep_and_note(0s, &seen));
@@ -89,7 +89,7 @@ Task<void> close_while_spawning(Executor* executor, std::string* seen) {
   *seen += "closed";
 }
 
-TEST_F(ScopeTest, CloseAlsoWaitsForWhatIsSpawnedMeanwhile) {
+TEST_F(ScopeTest, CloseWaitsForTasksSpawnedWhileClosing) {
   std::string seen;
   sim::run(world, executor, close_while_spawning(&executor, &seen));
   EXPECT_EQ(seen, "stopped closed");
@@ -117,13 +117,13 @@ TEST_F(ScopeTest, ACancelledOwnerStillWaitsForItsChildren) {
   TaskScope outer(executor);
   outer.spawn("owner", own_children(&executor, &seen));
   ASSERT_TRUE(world.step());
-  ASSERT_TRUE(world.step());  // both have started
+  ASSERT_TRUE(world.step());  // Both tasks have started.
   outer.cancel();
   world.run_until_idle();
   EXPECT_EQ(seen, "worked joined");
 }
 
-TEST_F(ScopeTest, TheCancellationOfWhoJoinsReachesTheTasks) {
+TEST_F(ScopeTest, CancellingJoinCancelsTasks) {
   std::string seen;
   TaskScope outer(executor);
   outer.spawn("owner", spawn_and_join(&executor, &seen));
@@ -134,7 +134,7 @@ TEST_F(ScopeTest, TheCancellationOfWhoJoinsReachesTheTasks) {
   EXPECT_EQ(world.now(), 1500ms);
 }
 
-TEST_F(ScopeTest, DyingWithTasksInsideStopsTheProcess) {
+TEST_F(ScopeTest, DestroyingWithRunningTasksAborts) {
   EXPECT_DEATH(
       {
         std::string seen;
@@ -149,13 +149,13 @@ Task<void> hold_and_wait(std::shared_ptr<int> held, Duration duration) {
   *held = slept ? 1 : 2;
 }
 
-TEST_F(ScopeTest, AnEndedTaskHasFreedWhatItHeldBeforeJoinReturns) {
+TEST_F(ScopeTest, TaskFrameIsFreedBeforeJoinReturns) {
   auto held = std::make_shared<int>(0);
   auto body = [](Executor* on, std::shared_ptr<int> value) -> Task<void> {
     TaskScope scope(*on);
-    scope.spawn("holder", hold_and_wait(value, 1s));
+    scope.spawn("task", hold_and_wait(value, 1s));
     co_await scope.join();
-    EXPECT_EQ(value.use_count(), 2) << "the test's and this coroutine's own";
+    EXPECT_EQ(value.use_count(), 2) << "only the test and this coroutine should hold references";
   };
   sim::run(world, executor, body(&executor, held));
   EXPECT_EQ(*held, 1);

@@ -9,7 +9,7 @@ bool Semaphore::try_take() {
   return true;
 }
 
-void Semaphore::give_back() {
+void Semaphore::release() {
   const MutexLock guard(mutex_);
   while (!waiting_.empty()) {
     const auto next = std::move(waiting_.front());
@@ -21,7 +21,7 @@ void Semaphore::give_back() {
   ++free_;
 }
 
-// A slot that came free between try_take() and here is found here.
+// Checks free_ again, because a permit may have been released since try_take().
 Work Semaphore::queue(Completion<bool> completion) {
   auto waiter = std::make_shared<Waiter>(Waiter{.completion = std::move(completion)});
   const MutexLock guard(mutex_);
@@ -40,17 +40,18 @@ Work Semaphore::queue(Completion<bool> completion) {
 
 Task<Result<void>> Semaphore::wait() {
   auto turn = wait_for<bool>([this](Completion<bool> completion) { return queue(std::move(completion)); });
-  const bool mine = co_await turn;
-  if (!mine) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for a slot");
+  const bool acquired = co_await turn;
+  if (!acquired) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for a permit");
   co_return Result<void>{};
 }
 
-Task<Result<Semaphore::Held>> Semaphore::take(Duration patience) {
-  if (try_take()) co_return Held(*this);
-  auto waited = co_await with_deadline(patience, wait());
-  if (waited) co_return Held(*this);
+Task<Result<Semaphore::Permit>> Semaphore::take(Duration timeout) {
+  if (try_take()) co_return Permit(*this);
+  auto waited = co_await with_deadline(timeout, wait());
+  if (waited) co_return Permit(*this);
   if (waited.error().code != ErrorCode::timeout) co_return waited.error();
-  co_return make_error(ErrorCode::too_many, "too many at a time: " + std::string(what_) + "; try again later");
+  co_return make_error(ErrorCode::too_many,
+                       "too many concurrent operations: " + std::string(what_) + "; try again later");
 }
 
 }  // namespace hansa::io

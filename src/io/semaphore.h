@@ -1,7 +1,7 @@
-// Semaphore: how many may do one thing at the same time; the others wait in the order of their coming, for a while. Each
-// kind of work has slots of its own, so that none waits for another's (trap T8).
+// An asynchronous counting semaphore with a FIFO queue and a wait timeout. Each kind of work has its own semaphore, so
+// that one kind cannot block another (T8). A semaphore must outlive its permits.
 //
-// Thread-safe; a waiter resumes on its own executor. Outlives what it gave.
+// Thread safety: may be used from any executor. A waiter resumes on its own executor.
 #pragma once
 
 #include <deque>
@@ -9,48 +9,49 @@
 #include <string_view>
 #include <utility>
 
-#include "io/wait.h"
 #include "base/mutex.h"
+#include "io/wait.h"
 
 namespace hansa::io {
 
 class Semaphore {
  public:
-  // `what` names the work in errors; a literal.
+  // `what` names the work in error messages and must be a string literal.
   Semaphore(std::string_view what, std::size_t count) : what_(what), free_(count) {}
   Semaphore(const Semaphore&) = delete;
   Semaphore& operator=(const Semaphore&) = delete;
 
-  class Held {
+  // Releases its permit on destruction.
+  class Permit {
    public:
-    explicit Held(Semaphore& owner) : owner_(&owner) {}
-    Held(Held&& other) noexcept : owner_(std::exchange(other.owner_, nullptr)) {}
-    Held& operator=(Held&&) = delete;
-    ~Held() {
-      if (owner_ != nullptr) owner_->give_back();
+    explicit Permit(Semaphore& owner) : owner_(&owner) {}
+    Permit(Permit&& other) noexcept : owner_(std::exchange(other.owner_, nullptr)) {}
+    Permit& operator=(Permit&&) = delete;
+    ~Permit() {
+      if (owner_ != nullptr) owner_->release();
     }
 
    private:
     Semaphore* owner_;
   };
 
-  // too_many when none came free within `patience`; cancelled.
-  Task<Result<Held>> take(Duration patience);
+  // Acquires a permit. Fails with too_many if none becomes available within `timeout`, or with cancelled.
+  Task<Result<Permit>> take(Duration timeout);
 
  private:
   struct Waiter {
     Completion<bool> completion;
-    bool settled = false;  // under mutex_: it has the slot, or does not want it any more
+    bool settled = false;  // The waiter received a permit or was cancelled. Guarded by mutex_.
   };
-  void give_back();
+  void release();
   bool try_take();
   Work queue(Completion<bool> completion);
   Task<Result<void>> wait();
 
   const std::string_view what_;
   Mutex mutex_;
-  std::size_t free_;
-  std::deque<std::shared_ptr<Waiter>> waiting_;
+  std::size_t free_ HANSA_GUARDED_BY(mutex_);
+  std::deque<std::shared_ptr<Waiter>> waiting_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::io

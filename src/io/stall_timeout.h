@@ -1,6 +1,6 @@
-// with_stall_timeout: a deadline for transfers of any length: the task is cancelled, and ErrorCode::timeout returned, once
-// `progress` has stood still for as long as `limit` says (noticed within twice that). Both are asked again and again on
-// the task's executor.
+// with_stall_timeout() bounds a transfer of any length. It cancels the task and returns ErrorCode::timeout when
+// `progress` has not changed for the duration that `limit` returns. A stall is detected within twice that duration.
+// Both callbacks are called repeatedly on the task's executor.
 #pragma once
 
 #include <cstdint>
@@ -10,11 +10,12 @@
 
 namespace hansa::io {
 
-using ProgressCounter = std::function<std::uint64_t()>;  // any number that changes while something moves
+// Returns a value that changes whenever the task makes progress.
+using ProgressCounter = std::function<std::uint64_t()>;
 using StallLimit = std::function<Duration()>;
 
 namespace detail {
-// Rearms itself; lives in the frame of with_stall_timeout.
+// A periodic timer that cancels `inner` if no progress was made since the last check.
 class StallWatch {
  public:
   StallWatch(TaskContext& inner, const StallLimit& limit, const ProgressCounter& progress)
@@ -28,9 +29,9 @@ class StallWatch {
 
  private:
   void arm() {
-    timer_ = inner_.executor().start_timer(limit_(), [this] { look(); });
+    timer_ = inner_.executor().start_timer(limit_(), [this] { check(); });
   }
-  void look() {
+  void check() {
     const std::uint64_t now = progress_();
     if (now != seen_) {
       seen_ = now;
@@ -57,7 +58,7 @@ Task<Result<T>> with_stall_timeout(StallLimit limit, ProgressCounter progress, T
   const detail::StallWatch watch(inner, limit, progress);
   auto result = co_await std::move(task).in(inner);
   if (watch.expired() && !result && result.error().code == ErrorCode::cancelled) {
-    co_return make_error(ErrorCode::timeout, "nothing moved for too long");
+    co_return make_error(ErrorCode::timeout, "the transfer stalled for too long");
   }
   co_return result;
 }

@@ -1,12 +1,16 @@
-// Task<T>: the one coroutine type. Lazy: runs when awaited, on the executor of whoever awaits it, and resumes the
-// awaiter without growing the stack. A task is awaited exactly once and always runs to its end; cancellation is
-// cooperative (see TaskContext). Start a tree of tasks with TaskScope::spawn (io/scope.h); there is no detach.
+// Task<T> is the project's coroutine type. A task is lazy. It starts when it is awaited, runs on the awaiter's
+// executor, and resumes the awaiter without growing the stack. It is awaited exactly once and always runs to
+// completion, because cancellation is cooperative (see TaskContext). Start a tree of tasks with TaskScope::spawn
+// (io/scope.h). Tasks cannot be detached.
 //
 //   io::Task<Result<BlobInfo>> stat(oci::Digest digest);
 //   HANSA_CO_TRY(auto info, co_await store.stat(digest));
 //
-// Rules: parameters by value (references only when the caller awaits at once); no lock and no iterator held across
-// a co_await; after every co_await the world has changed; name a lambda before awaiting a coroutine made of it.
+// Rules for coroutines:
+// - Take parameters by value. References are safe only if the caller awaits the task immediately.
+// - Do not hold a lock or an iterator across a co_await.
+// - Assume that shared state has changed after every co_await.
+// - Store a coroutine lambda in a variable before calling it, so that its captures outlive the coroutine.
 #pragma once
 
 #include <coroutine>
@@ -88,7 +92,7 @@ class [[nodiscard]] Task {
   Task& operator=(const Task&) = delete;
   ~Task() { destroy(); }
 
-  // Awaits the task in another context than the awaiter's (deadlines).
+  // Awaits the task in `context` instead of the awaiter's context. Used to implement deadlines.
   auto in(TaskContext& context) && { return Awaiter{handle_, &context}; }
 
   auto operator co_await() && { return Awaiter{handle_, nullptr}; }
@@ -123,7 +127,7 @@ inline Task<void> detail::Promise<void>::get_return_object() {
   return Task<void>(std::coroutine_handle<Promise<void>>::from_promise(*this));
 }
 
-// co_await current_context(): the context that this task runs in. Never suspends.
+// `co_await current_context()` returns the context of the calling task without suspending.
 struct current_context {
   TaskContext* context = nullptr;
   bool await_ready() const noexcept { return false; }

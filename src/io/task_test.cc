@@ -1,4 +1,4 @@
-// Tasks, waits and scopes on a simulated executor, and where threads matter on the real one.
+// Tests Task and MemorySource on a simulated executor.
 #include "io/task.h"
 
 #include <gtest/gtest.h>
@@ -43,7 +43,7 @@ Task<void> hold(std::shared_ptr<int> value) {
   co_return;
 }
 
-TEST_F(TaskTest, ATaskThatIsNeverAwaitedFreesWhatItHolds) {
+TEST_F(TaskTest, UnawaitedTaskFreesItsArguments) {
   auto value = std::make_shared<int>(0);
   {
     auto task = hold(value);
@@ -123,7 +123,7 @@ Task<Result<int>> pass_on() {
   co_return value;
 }
 
-TEST_F(TaskTest, ErrorsTravelAsValues) {
+TEST_F(TaskTest, ErrorsPropagateAsValues) {
   const auto result = sim::run(world, executor, pass_on());
   ASSERT_FALSE(result);
   EXPECT_EQ(result.error().code, ErrorCode::corrupt);
@@ -136,8 +136,8 @@ Task<TaskContext*> context_of() {
 
 Task<bool> same_context() {
   TaskContext& mine = co_await current_context();
-  TaskContext* const of_child = co_await context_of();
-  co_return of_child == &mine;
+  TaskContext* const child = co_await context_of();
+  co_return child == &mine;
 }
 
 TEST_F(TaskTest, AChildRunsInItsAwaitersContext) {
@@ -156,7 +156,7 @@ Task<std::string> read_all(ByteSource* source) {
   co_return text;
 }
 
-TEST_F(TaskTest, AMemorySourceGivesItsBytesOnceInOrder) {
+TEST_F(TaskTest, MemorySourceReturnsBytesOnceInOrder) {
   MemorySource source(as_bytes("0123456789"));
   EXPECT_EQ(sim::run(world, executor, read_all(&source)), "0123|4567|89|");
   EXPECT_EQ(sim::run(world, executor, read_all(&source)), "");

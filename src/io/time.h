@@ -1,4 +1,4 @@
-// Durations and the three kinds of time. They never mix: comparing a wall time with a monotonic one does not compile.
+// Durations and three kinds of time point. They are distinct types, so mixing them does not compile.
 #pragma once
 
 #include <chrono>
@@ -10,10 +10,10 @@ namespace hansa::io {
 using Duration = std::chrono::nanoseconds;
 using namespace std::chrono_literals;
 
-// What people read on a wall. May jump in both directions; safety never reads it (P10).
+// Calendar time. It can jump in either direction, so no safety property depends on it (P10).
 using WallTime = std::chrono::sys_time<Duration>;
 
-// Time since an arbitrary point. Never goes back; stands still while the machine is suspended.
+// Time since an arbitrary origin. It never decreases, and it stops while the machine is suspended.
 struct MonotonicTime {
   Duration since_origin{};
   auto operator<=>(const MonotonicTime&) const = default;
@@ -21,7 +21,7 @@ struct MonotonicTime {
   friend Duration operator-(MonotonicTime a, MonotonicTime b) { return a.since_origin - b.since_origin; }
 };
 
-// Like MonotonicTime, but goes on during suspension (CLOCK_BOOTTIME).
+// Like MonotonicTime, but keeps advancing while the machine is suspended (CLOCK_BOOTTIME).
 struct BootTime {
   Duration since_boot{};
   auto operator<=>(const BootTime&) const = default;

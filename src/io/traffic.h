@@ -1,7 +1,5 @@
-// Traffic: payload bytes that one server has moved since its start: bodies of requests and answers in both directions,
-// of clients and of peers, without heads and framing. For people and charts; nothing is decided by it.
-//
-// Counted while the bytes move, so that a long transfer shows at once. Thread-safe; two relaxed counters.
+// Counts the body bytes that a server has sent to and received from clients and peers since it started. Headers and
+// framing are excluded. The counters are updated during a transfer and are used only for monitoring. Thread-safe.
 #pragma once
 
 #include <atomic>

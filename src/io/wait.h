@@ -1,13 +1,4 @@
-// Bridges from callbacks to tasks, and the basic waits built on them.
-//
-//   wait_for<T>(start)      suspends until the Completion<T> given to `start` is completed
-//   blocking(pool, f)       runs f on a pool's thread and returns what it returns
-//   abandonable(pool, f)    as blocking(), but a cancelled task does not wait for f, which owns what it uses
-//   until_done(pool, step) runs `step` on a pool's thread until it says true: long work in pieces, between which others
-//                       have the thread; ErrorCode::cancelled before the next piece
-//   sleep_for(duration)     ok after the duration, or ErrorCode::cancelled
-//   yield()                 lets other work of the executor run
-//   with_deadline(d, task)  the task's result, or ErrorCode::timeout once the task has noticed its cancellation
+// Adapters from callbacks to tasks, and the basic waits built on them.
 #pragma once
 
 #include <atomic>
@@ -26,8 +17,8 @@ namespace hansa::io {
 template <class T>
 class CallbackWait;
 
-// One-shot handle to a suspended task. Copyable; complete() may be called from any thread, the first call counts.
-// The task resumes on its own executor, never inside complete().
+// A copyable, one-shot handle that resumes a suspended task. complete() may be called from any thread, and only the
+// first call has an effect. The task resumes on its own executor, never inside complete().
 template <class T>
 class Completion {
  public:
@@ -63,8 +54,7 @@ class Completion {
   std::shared_ptr<State> state_;
 };
 
-// Awaitable made by wait_for. `start(completion)` begins the operation and may return a Work that interrupts it:
-// the interruption must lead to complete(). Without one the wait cannot be interrupted and must be bounded.
+// The awaitable that wait_for() returns.
 template <class T>
 class CallbackWait {
  public:
@@ -91,11 +81,14 @@ class CallbackWait {
   std::shared_ptr<typename Completion<T>::State> state_;
 };
 
+// Calls `start(completion)` and suspends until the completion is completed. `start` may return a callback that is run
+// on cancellation and must lead to complete(). If it returns null, the wait cannot be cancelled and must be bounded.
 template <class T, class Start>
 CallbackWait<T> wait_for(Start start) {
   return CallbackWait<T>(typename CallbackWait<T>::Start(std::move(start)));
 }
 
+// Runs `function` on a thread of `pool` and returns its result. Waits for it even if the task is cancelled.
 template <class F>
 auto blocking(Pool pool, F function) -> Task<std::invoke_result_t<F&>> {
   using R = std::invoke_result_t<F&>;
@@ -118,7 +111,8 @@ auto blocking(Pool pool, F function) -> Task<std::invoke_result_t<F&>> {
   }
 }
 
-// `step` returns a Result<bool>: whether that was all.
+// Runs `step`, which returns Result<bool>, on `pool` until it returns true. Other work can use the thread between
+// steps. Fails with ErrorCode::cancelled before the next step if the task is cancelled.
 template <class Step>
 Task<Result<void>> until_done(Pool pool, Step step) {
   TaskContext& context = co_await current_context();
@@ -127,10 +121,11 @@ Task<Result<void>> until_done(Pool pool, Step step) {
     HANSA_CO_TRY(const bool done, co_await blocking(pool, std::move(one)));
     if (done) co_return Result<void>{};
   }
-  co_return make_error(ErrorCode::cancelled, "cancelled while others worked");
+  co_return make_error(ErrorCode::cancelled, "cancelled during blocking work");
 }
 
-// F returns a Result. It may run on after the task has gone on with ErrorCode::cancelled; what it returns is dropped.
+// Like blocking(), but a cancelled task returns ErrorCode::cancelled without waiting. `function` may then still be
+// running, so it must own everything that it uses. It must return a Result, which is discarded after cancellation.
 template <class F>
 auto abandonable(Pool pool, F function) -> Task<std::invoke_result_t<F&>> {
   using R = std::invoke_result_t<F&>;
@@ -138,14 +133,18 @@ auto abandonable(Pool pool, F function) -> Task<std::invoke_result_t<F&>> {
   auto wait = wait_for<R>([&](Completion<R> completion) -> Work {
     context.executor().run_blocking(
         pool, [function = std::move(function), completion]() mutable { completion.complete(function()); });
-    return [completion] { completion.complete(make_error(ErrorCode::cancelled, "cancelled while others worked")); };
+    return [completion] { completion.complete(make_error(ErrorCode::cancelled, "cancelled during blocking work")); };
   });
   co_return co_await wait;
 }
 
+// Suspends for `duration`. Fails with ErrorCode::cancelled if the task is cancelled.
 Task<Result<void>> sleep_for(Duration duration);
+// Lets other work on the executor run.
 Task<void> yield();
 
+// Runs `task` and cancels it after `limit`. Always waits for the task to end. Returns its result, except that a
+// cancellation caused by the deadline becomes ErrorCode::timeout.
 template <class T>
 Task<Result<T>> with_deadline(Duration limit, Task<Result<T>> task) {
   TaskContext& outer = co_await current_context();

@@ -1,4 +1,4 @@
-// Waits: sleeping, blocking work, deadlines and cancellation.
+// Tests sleeping, blocking work, deadlines and cancellation.
 #include "io/wait.h"
 
 #include <gtest/gtest.h>
@@ -32,7 +32,7 @@ Task<void> sleep_and_note(Duration duration, std::string* seen) {
   *seen += outcome(slept) + " ";
 }
 
-TEST_F(WaitTest, ASleepLastsAsLongAsAskedFor) {
+TEST_F(WaitTest, SleepLastsRequestedDuration) {
   std::string seen;
   sim::run(world, executor, sleep_and_note(5s, &seen));
   EXPECT_EQ(seen, "ok ");
@@ -47,7 +47,7 @@ TEST_F(WaitTest, CancellingWakesASleeperAtOnce) {
   scope.cancel();
   world.run_until_idle();
   EXPECT_EQ(seen, "cancelled ");
-  EXPECT_EQ(world.now(), 1s) << "its timer is gone too";
+  EXPECT_EQ(world.now(), 1s) << "the timer should be cancelled too";
 }
 
 Task<void> sleep_twice(std::string* seen) {
@@ -78,7 +78,7 @@ TEST_F(WaitTest, BlockingWorkIsFinishedEvenWhenItsTaskIsCancelled) {
   std::string seen;
   TaskScope scope(executor);
   scope.spawn("blocker", block_and_note(&seen));
-  ASSERT_TRUE(world.step());  // it has started and handed the work over
+  ASSERT_TRUE(world.step());  // The task has started and submitted its work.
   scope.cancel();
   EXPECT_EQ(seen, "");
   world.run_until_idle();
@@ -134,11 +134,11 @@ Task<Result<int>> ignore_cancellation() {
   co_return slept ? 1 : 2;
 }
 
-TEST_F(WaitTest, ATaskThatMakesItInSpiteOfItsDeadlineKeepsItsResult) {
+TEST_F(WaitTest, TaskThatSucceedsAfterDeadlineKeepsItsResult) {
   EXPECT_EQ(sim::run(world, executor, with_deadline(1s, ignore_cancellation())).value(), 2);
 }
 
-TEST_F(WaitTest, TheNearerOfTwoNestedDeadlinesCounts) {
+TEST_F(WaitTest, EarlierNestedDeadlineWins) {
   auto inner_first = with_deadline(1h, with_deadline(1s, number_after(2h, 7)));
   EXPECT_EQ(sim::run(world, executor, std::move(inner_first)).error().code, ErrorCode::timeout);
   EXPECT_EQ(world.now(), 1s);
@@ -153,13 +153,13 @@ Task<void> deadline_then_sleep(std::string* seen) {
   co_await sleep_and_note(1s, seen);
 }
 
-TEST_F(WaitTest, APassedDeadlineCancelsItsTaskButNotTheTreeAroundIt) {
+TEST_F(WaitTest, ExpiredDeadlineDoesNotCancelParent) {
   std::string seen;
   sim::run(world, executor, deadline_then_sleep(&seen));
   EXPECT_EQ(seen, "timeout ok ");
 }
 
-TEST_F(WaitTest, CancellingTheTreeReachesThroughADeadline) {
+TEST_F(WaitTest, CancellationPropagatesThroughDeadline) {
   std::string seen;
   TaskScope scope(executor);
   scope.spawn("waiter", deadline_then_sleep(&seen));
@@ -195,7 +195,7 @@ TEST_F(WaitTest, TheFirstCompletionCountsAndResumesLater) {
   EXPECT_EQ(seen, std::vector<int>{1});
 }
 
-// Completions from foreign threads while the loop cancels: each waiter resumes once, whoever wins.
+// Another thread completes the wait while the loop cancels it. The waiter must resume exactly once.
 TEST(WaitThreads, CompletionAndCancellationMayRace) {
   constexpr int kRounds = 300;
   asio::EventLoops loops(1);
@@ -222,8 +222,8 @@ TEST(WaitThreads, CompletionAndCancellationMayRace) {
   loops.stop();
 }
 
-// A resolver that hangs: the caller's deadline holds, and work of other kinds goes on.
-TEST(Wait, WhoIsCancelledDoesNotWaitForWorkThatIsAbandoned) {
+// Simulates a hanging resolver. The caller's deadline must hold, and other pools must keep working.
+TEST(Wait, CancelledTaskDoesNotWaitForAbandonableWork) {
   sim::RealHarness harness;
   std::promise<void> release;
   const auto hang = [released = release.get_future().share()]() -> Result<int> {

@@ -5,8 +5,8 @@ namespace {
 
 constexpr io::Duration lease_ttl = std::chrono::seconds(10);
 
-// task/<name> with the lease, if nobody has it.
-catalog::Planner taking(std::string key, meta::LeaseId lease) {
+// Returns a planner that creates task/<name> with the lease, unless the record exists.
+catalog::Planner plan_acquire(std::string key, meta::LeaseId lease) {
   return [key = std::move(key), lease](const catalog::Planning& planning) -> Result<catalog::Plan> {
     HANSA_TRY(const auto present, planning.view.mod_of(key));
     if (present != 0) return make_error(ErrorCode::exists, "another node leads " + key);
@@ -19,35 +19,36 @@ catalog::Planner taking(std::string key, meta::LeaseId lease) {
 
 }  // namespace
 
-bool TaskLeader::shows() const {
+bool TaskLeader::view_confirms_hold() const {
   auto view = catalog_.snapshot();
-  if (!view) return true;  // nobody knows
+  if (!view) return true;  // Without a view, assume that nothing has changed.
   const auto record = view->get(key_);
   return !record || (*record != nullptr && (*record)->create == held_->create);
 }
 
-io::Task<Result<std::optional<catalog::TaskHold>>> TaskLeader::hold() {
+io::Task<Result<std::optional<catalog::TaskLeadership>>> TaskLeader::hold() {
   if (held_ && lease_->alive()) {
-    if (shows()) co_return held_;
-    // Or the view was behind. A store that was restored may lack the record though its lease lives.
+    if (view_confirms_hold()) co_return held_;
+    // The view may be behind, so check again after a barrier. A restored store may lack the record even though the
+    // lease is alive.
     HANSA_CO_CHECK(co_await catalog_.barrier());
-    if (shows()) co_return held_;
+    if (view_confirms_hold()) co_return held_;
   }
   release();
   HANSA_CO_TRY(lease_, co_await store_.lease(lease_ttl));
-  auto taken = co_await catalog_.submit(taking(key_, lease_->id()));
-  if (!taken) {
+  auto acquired = co_await catalog_.submit(plan_acquire(key_, lease_->id()));
+  if (!acquired) {
     lease_.reset();
-    // Without its lease nothing comes of one whose outcome is unknown.
-    const bool other = taken.error().code == ErrorCode::exists || taken.error().code == ErrorCode::ambiguous;
-    if (other) co_return std::optional<catalog::TaskHold>{};
-    co_return taken.error();
+    // If the outcome is unknown, ending the lease ensures that the record does not persist.
+    const bool not_leader = acquired.error().code == ErrorCode::exists || acquired.error().code == ErrorCode::ambiguous;
+    if (not_leader) co_return std::optional<catalog::TaskLeadership>{};
+    co_return acquired.error();
   }
   HANSA_CO_TRY(auto view, catalog_.snapshot());
   HANSA_CO_TRY(const auto record, view.get(key_));
-  // A view that lags does not show it yet: then it was created by the commit itself.
-  const bool shown = record != nullptr && catalog::written_by(record->value, taken->operation);
-  held_ = catalog::TaskHold{.key = key_, .create = shown ? record->create : taken->revision};
+  // If the view lags and does not show the record yet, its create revision is that of the commit.
+  const bool visible = record != nullptr && catalog::written_by(record->value, acquired->operation);
+  held_ = catalog::TaskLeadership{.key = key_, .create = visible ? record->create : acquired->revision};
   co_return held_;
 }
 

@@ -1,7 +1,10 @@
-// TaskLeader: leadership of one background task, held by a lease on the record task/<name>, so that in a cluster one
-// node at a time does it. Never for safety alone: every commit of the task compares the record's create revision.
+// TaskLeader elects one node of a cluster to run a background task. The leader holds a lease on the record task/<name>.
 //
-// Use from one task at a time. The store and the catalog outlive it; dropping it ends the lease.
+// A lease can expire unnoticed, so leadership alone does not guarantee exclusion. Every commit of the task must also
+// compare the create revision of the record, which hold() returns.
+//
+// Thread safety: use it from one coroutine at a time. The store and the catalog must outlive it. Destroying it ends the
+// lease.
 #pragma once
 
 #include <memory>
@@ -18,18 +21,20 @@ class TaskLeader {
   TaskLeader(meta::MetadataStore& store, catalog::Catalog& catalog, std::string name)
       : store_(store), catalog_(catalog), key_(catalog::keys::task(name)) {}
 
-  // The leadership, taken if it is free. Empty while another node holds it.
-  io::Task<Result<std::optional<catalog::TaskHold>>> hold();
-  // Lets it go, so that another node can take it: for who has nothing to do, or cannot. Not while hold() runs.
+  // Returns the leadership, acquiring it if it is free. Returns std::nullopt while another node is the leader.
+  io::Task<Result<std::optional<catalog::TaskLeadership>>> hold();
+  // Gives up the leadership so that another node can acquire it. Must not be called while hold() is running.
   void release();
 
  private:
-  bool shows() const;  // the record, as it was made
+  // Returns false if the local view shows that the record of `held_` is gone or was replaced.
+  bool view_confirms_hold() const;
+
   meta::MetadataStore& store_;
   catalog::Catalog& catalog_;
   std::string key_;
   std::unique_ptr<meta::Lease> lease_;
-  std::optional<catalog::TaskHold> held_;
+  std::optional<catalog::TaskLeadership> held_;
 };
 
 }  // namespace hansa::jobs

@@ -1,4 +1,4 @@
-// What a node does in the background, on a whole node with a tick of one second (grace: 8 s).
+// Tests background maintenance on a complete node with a GC tick of 1 s and a grace period of 8 s.
 #include "maintenance/maintenance.h"
 
 #include <algorithm>
@@ -8,40 +8,40 @@
 namespace hansa::node::testing {
 namespace {
 
-class UpkeepTest : public ::testing::Test {
+class MaintenanceTest : public ::testing::Test {
  protected:
-  // Collects after each of `n` ticks.
-  void live(int n) {
+  // Advances `n` ticks and runs a collection cycle after each.
+  void tick_and_collect(int n) {
     for (int i = 0; i < n; ++i) {
       fixture.ticks(1);
       fixture.collect();
     }
   }
-  bool head(auth::Access who, const oci::Digest& wanted) {
-    return fixture.run(fixture.registry().head_blob(std::move(who), name("team/app"), wanted)).has_value();
+  bool head(auth::Access access, const oci::Digest& wanted) {
+    return fixture.run(fixture.registry().head_blob(std::move(access), name("team/app"), wanted)).has_value();
   }
   Fixture fixture;
 };
 
 // ---- records (P7, H6) -------------------------------------------------------------------------------------------
 
-TEST_F(UpkeepTest, UnneededBlobLivesForTheGraceTimeAndThenGoes) {
+TEST_F(MaintenanceTest, UnreferencedBlobIsRemovedAfterGracePeriod) {
   fixture.push_blob("team/app", "loose");
-  live(8);
+  tick_and_collect(8);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("loose")), "loose");
-  live(4);
+  tick_and_collect(4);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("loose")), "not_found");
-  live(6);
+  tick_and_collect(6);
   EXPECT_FALSE(fixture.has_file(digest("loose")));
   EXPECT_EQ(fixture.node->status().swept_blobs, 1U);
   EXPECT_EQ(fixture.disk.list("/data/trash")->size(), 0U);
 }
 
-TEST_F(UpkeepTest, HeadByAPusherRenewsAndByAReaderDoesNot) {
+TEST_F(MaintenanceTest, HeadRenewsGracePeriodOnlyForClientsThatMayPush) {
   fixture.push_blob("team/app", "confirmed");
   fixture.push_blob("team/app", "looked at");
   for (int i = 0; i < 8; ++i) {
-    live(3);
+    tick_and_collect(3);
     EXPECT_TRUE(head(fixture.alice(), digest("confirmed"))) << i;
     head(fixture.bob(), digest("looked at"));
   }
@@ -49,58 +49,58 @@ TEST_F(UpkeepTest, HeadByAPusherRenewsAndByAReaderDoesNot) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("looked at")), "not_found");
 }
 
-TEST_F(UpkeepTest, TaggedImageStaysForEver) {
+TEST_F(MaintenanceTest, TaggedImageIsNeverRemoved) {
   const std::string body = fixture.push_image("team/app", "v1", {"one", "two"});
-  live(40);
+  tick_and_collect(40);
   EXPECT_EQ(fixture.pull("team/app", "v1"), body);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("two")), "two");
   fixture.restart();
-  live(20);
+  tick_and_collect(20);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("two")), "two");
 }
 
-TEST_F(UpkeepTest, UntaggedImageGoesLevelByLevel) {
+TEST_F(MaintenanceTest, UntaggedManifestIsRemovedBeforeItsBlobs) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
-  live(12);
+  tick_and_collect(12);
   ASSERT_TRUE(fixture.remove("team/app", "v1"));
-  live(8);
-  EXPECT_EQ(fixture.pull("team/app", digest(body).text()), body);  // its age counts from the loss of its tag
-  live(4);
+  tick_and_collect(8);
+  EXPECT_EQ(fixture.pull("team/app", digest(body).text()), body);  // Its age counts from the untagging.
+  tick_and_collect(4);
   EXPECT_EQ(fixture.pull("team/app", digest(body).text()), "not_found");
-  EXPECT_TRUE(fixture.has_file(digest("one")));  // its tombstone protects it for another grace time
-  live(16);
+  EXPECT_TRUE(fixture.has_file(digest("one")));  // The manifest's tombstone protects it for another grace period.
+  tick_and_collect(16);
   EXPECT_FALSE(fixture.has_file(digest("one")));
   EXPECT_FALSE(fixture.has_file(digest(body)));
 }
 
-// Build jobs push the parts of an image untagged and its index later (H5).
-TEST_F(UpkeepTest, ChildrenLiveAsLongAsTheirIndex) {
+// Build jobs push the children of an index without tags, and the index later (H5).
+TEST_F(MaintenanceTest, ChildrenLiveAsLongAsTheirIndex) {
   const std::string child = fixture.push_image("team/app", "", {"one"});
-  live(7);
+  tick_and_collect(7);
   const std::string list = index({child});
   ASSERT_TRUE(fixture.put("team/app", "v1", list));
-  live(30);
+  tick_and_collect(30);
   EXPECT_EQ(fixture.pull("team/app", digest(child).text()), child);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("one")), "one");
   ASSERT_TRUE(fixture.remove("team/app", digest(list).text()));
-  live(60);
+  tick_and_collect(60);
   EXPECT_EQ(fixture.pull("team/app", digest(child).text()), "not_found");
   EXPECT_FALSE(fixture.has_file(digest("one")));
 }
 
-TEST_F(UpkeepTest, ReferrerLivesAsLongAsItsSubject) {
+TEST_F(MaintenanceTest, ReferrerLivesAsLongAsItsSubject) {
   const std::string subject = fixture.push_image("team/app", "v1", {"one"});
   const std::string more = R"(,"subject":)" + descriptor(oci::media_type::image_manifest, subject);
   const std::string signature = fixture.push_image("team/app", "", {"signature"}, more);
-  live(30);
+  tick_and_collect(30);
   EXPECT_EQ(fixture.pull("team/app", digest(signature).text()), signature);
   ASSERT_TRUE(fixture.remove("team/app", digest(subject).text()));
-  live(40);
+  tick_and_collect(40);
   EXPECT_EQ(fixture.pull("team/app", digest(signature).text()), "not_found");
 }
 
-// A control character takes six bytes in a record, so that a few such manifests are more than one commit may hold.
-TEST_F(UpkeepTest, ManifestsWhoseRecordsAreLargeAreCollectedTooAndKeepNothingElseFromIt) {
+// A control character takes six bytes in a record, so a few such manifests exceed the size limit of one commit.
+TEST_F(MaintenanceTest, ManifestsWithLargeRecordsAreCollectedAndDoNotBlockOthers) {
   std::string value;
   for (int i = 0; i < 31'000; ++i) value += "\\u0001";
   const std::string more = R"(,"annotations":{"k":")" + value + "\"}";
@@ -109,49 +109,49 @@ TEST_F(UpkeepTest, ManifestsWhoseRecordsAreLargeAreCollectedTooAndKeepNothingEls
     bodies.push_back(fixture.push_image("team/app", "", {layer}, more));
   }
   fixture.push_blob("team/zoo", "loose");
-  live(50);
+  tick_and_collect(50);
   for (const auto& body : bodies) EXPECT_EQ(fixture.pull("team/app", digest(body).text()), "not_found");
   EXPECT_FALSE(fixture.has_file(digest("one")));
   EXPECT_FALSE(fixture.has_file(digest("loose")));
 }
 
-TEST_F(UpkeepTest, BlobsSharedByRepositoriesGoWithTheLast) {
+TEST_F(MaintenanceTest, SharedBlobIsRemovedWithItsLastRepository) {
   const std::string one = fixture.push_image("team/app", "v1", {"base"});
   const std::string two = fixture.push_image("team/copy", "v1", {"base"});
   ASSERT_TRUE(fixture.remove("team/app", digest(one).text()));
-  live(30);
+  tick_and_collect(30);
   EXPECT_EQ(fixture.pull_blob("team/copy", digest("base")), "base");
   EXPECT_EQ(fixture.pull_blob("team/app", digest("base")), "not_found");
   ASSERT_TRUE(fixture.remove("team/copy", digest(two).text()));
-  live(30);
+  tick_and_collect(30);
   EXPECT_FALSE(fixture.has_file(digest("base")));
 }
 
-// References that stand in the body only (H15) protect as well as any, also when the view is new.
-TEST_F(UpkeepTest, ImageTooLargeForItsRecordIsCollectedLikeAnyOther) {
+// References that are stored only in the manifest body (H15) protect their blobs like any others.
+TEST_F(MaintenanceTest, ImageTooLargeForItsRecordIsCollectedLikeAnyOther) {
   std::vector<std::string> layers;
   for (int i = 0; i < 400; ++i) layers.push_back("layer " + std::to_string(i));
   const std::string body = fixture.push_image("team/app", "v1", layers);
-  live(14);
+  tick_and_collect(14);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("layer 399")), "layer 399");
   ASSERT_TRUE(fixture.remove("team/app", digest(body).text()));
-  live(20);
+  tick_and_collect(20);
   for (const auto& layer : layers) ASSERT_FALSE(fixture.has_file(digest(layer))) << layer;
 }
 
 // ---- bytes (H1) -------------------------------------------------------------------------------------------------
 
-TEST_F(UpkeepTest, BytesOfAPushThatNeverEndedGoAfterTwoTicks) {
+TEST_F(MaintenanceTest, BlobFileOfFailedPushIsRemovedAfterTwoTicks) {
   // The body of a manifest is stored before the manifest is refused.
   const std::string body = image("{}", {"missing"});
   ASSERT_FALSE(fixture.put("team/app", "v1", body));
   fixture.collect();
   EXPECT_TRUE(fixture.has_file(digest(body)));
-  live(4);
+  tick_and_collect(4);
   EXPECT_FALSE(fixture.has_file(digest(body)));
 }
 
-TEST_F(UpkeepTest, CollectionIsOneAtATime) {
+TEST_F(MaintenanceTest, ConcurrentCollectionIsRejected) {
   fixture.push_blob("team/app", "loose");
   std::optional<Result<void>> first;
   const auto keep = [](Node* node, std::optional<Result<void>>* out) -> io::Task<void> {
@@ -164,16 +164,16 @@ TEST_F(UpkeepTest, CollectionIsOneAtATime) {
   EXPECT_TRUE(first->has_value());
 }
 
-TEST_F(UpkeepTest, PeriodicCyclesNeedNoOne) {
+TEST_F(MaintenanceTest, PeriodicCyclesRunAutomatically) {
   auto options = small_options();
   options.gc_interval = std::chrono::seconds(2);
-  Fixture alone(options);
-  alone.push_blob("team/app", "loose");
-  alone.ticks(25);
-  EXPECT_FALSE(alone.has_file(digest("loose")));
+  Fixture periodic(options);
+  periodic.push_blob("team/app", "loose");
+  periodic.ticks(25);
+  EXPECT_FALSE(periodic.has_file(digest("loose")));
 }
 
-TEST_F(UpkeepTest, WithoutCollectionEverythingStays) {
+TEST_F(MaintenanceTest, NothingIsRemovedWhenCollectionIsDisabled) {
   auto options = small_options();
   options.gc = false;
   options.gc_interval = std::chrono::seconds(2);
@@ -183,10 +183,10 @@ TEST_F(UpkeepTest, WithoutCollectionEverythingStays) {
   EXPECT_EQ(off.pull_blob("team/app", digest("loose")), "loose");
 }
 
-// ---- the slow clock ---------------------------------------------------------------------------------------------
+// ---- GC clock ---------------------------------------------------------------------------------------------------
 
-// Ages count uptime only: what was measured before a clean stop counts, the time off does not (P7, P10).
-TEST_F(UpkeepTest, TimeOffDoesNotAgeAnything) {
+// Ages count only uptime, including the part of a tick that elapsed before a clean shutdown (P7, P10).
+TEST_F(MaintenanceTest, DowntimeDoesNotAgeContent) {
   fixture.push_blob("team/app", "loose");
   fixture.ticks(5);
   fixture.stop();
@@ -195,14 +195,14 @@ TEST_F(UpkeepTest, TimeOffDoesNotAgeAnything) {
   fixture.start();
   fixture.collect();
   EXPECT_EQ(fixture.pull_blob("team/app", digest("loose")), "loose");
-  live(3);
+  tick_and_collect(3);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("loose")), "loose");
-  live(6);
+  tick_and_collect(6);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("loose")), "not_found");
 }
 
-// The ticks that passed were an eighth of the grace time of then.
-TEST_F(UpkeepTest, ALongerGraceTimeHoldsForWhatIsThereAlready) {
+// The ticks that have already passed were an eighth of the earlier, shorter grace period.
+TEST_F(MaintenanceTest, LongerGracePeriodAppliesToExistingContent) {
   fixture.push_blob("team/app", "loose");
   fixture.ticks(12);
   auto longer = small_options();
@@ -215,8 +215,8 @@ TEST_F(UpkeepTest, ALongerGraceTimeHoldsForWhatIsThereAlready) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("loose")), "not_found");
 }
 
-// A node that is restarted more often than a tick still ages what it holds.
-TEST_F(UpkeepTest, ManyShortLivesAddUp) {
+// Content must age even if the node restarts more often than once per tick.
+TEST_F(MaintenanceTest, UptimeAccumulatesAcrossRestarts) {
   fixture.push_blob("team/app", "loose");
   for (int i = 0; i < 40; ++i) {
     fixture.run_for(tick / 2);
@@ -226,57 +226,58 @@ TEST_F(UpkeepTest, ManyShortLivesAddUp) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("loose")), "not_found");
 }
 
-TEST(TickLengthTest, TooSmallAGraceTimeIsRaised) {
+TEST(TickLengthTest, TickLengthAndFirstWaitAreClamped) {
   EXPECT_EQ(maintenance::tick_length({.grace = std::chrono::hours(8)}), std::chrono::hours(1));
   EXPECT_EQ(maintenance::tick_length({.grace = std::chrono::hours(168)}), std::chrono::hours(1));
   EXPECT_EQ(maintenance::tick_length({.grace = std::chrono::seconds(1)}), maintenance::smallest_grace / 8);
   EXPECT_EQ(maintenance::first_wait({.grace = std::chrono::hours(1)}, std::chrono::hours(24)), std::chrono::hours(1));
   EXPECT_EQ(maintenance::first_wait({.grace = std::chrono::hours(16)}, std::chrono::hours(24)), std::chrono::hours(3));
-  EXPECT_EQ(maintenance::first_wait({.grace = std::chrono::hours(1)}, std::chrono::minutes(5)), std::chrono::minutes(5));
+  EXPECT_EQ(maintenance::first_wait({.grace = std::chrono::hours(1)}, std::chrono::minutes(5)),
+            std::chrono::minutes(5));
 }
 
 // ---- scrub ------------------------------------------------------------------------------------------------------
 
-TEST_F(UpkeepTest, PeriodicScrubFindsDamage) {
+TEST_F(MaintenanceTest, PeriodicScrubFindsDamage) {
   auto options = small_options();
   options.scrub_interval = std::chrono::hours(1);
-  Fixture watched(options);
-  watched.push_image("team/app", "v1", {"one"});
+  Fixture scrubbed(options);
+  scrubbed.push_image("team/app", "v1", {"one"});
   const std::string hex = digest("one").hex();
-  watched.disk.flip("/data/blobs/sha256/" + hex.substr(0, 2) + "/" + hex, 0);
-  watched.run_for(std::chrono::minutes(50));
-  EXPECT_EQ(watched.node->status().corrupt_blobs, 0U);
-  EXPECT_EQ(watched.node->status().scrubbed_bytes, 0U);
+  scrubbed.disk.flip("/data/blobs/sha256/" + hex.substr(0, 2) + "/" + hex, 0);
+  scrubbed.run_for(std::chrono::minutes(50));
+  EXPECT_EQ(scrubbed.node->status().corrupt_blobs, 0U);
+  EXPECT_EQ(scrubbed.node->status().scrubbed_bytes, 0U);
   const auto minutes = [&] {
-    return std::chrono::duration_cast<std::chrono::minutes>(watched.node->status().since_scrub).count();
+    return std::chrono::duration_cast<std::chrono::minutes>(scrubbed.node->status().since_scrub).count();
   };
   EXPECT_EQ(minutes(), 50) << "since the start";
-  watched.run_for(std::chrono::minutes(20));
-  EXPECT_EQ(watched.node->status().corrupt_blobs, 1U);
-  EXPECT_GT(watched.node->status().scrubbed_bytes, 0U);
+  scrubbed.run_for(std::chrono::minutes(20));
+  EXPECT_EQ(scrubbed.node->status().corrupt_blobs, 1U);
+  EXPECT_GT(scrubbed.node->status().scrubbed_bytes, 0U);
   EXPECT_LT(minutes(), 20);
 }
 
-// Each scrub begins with other blobs.
-TEST_F(UpkeepTest, ScrubsThatNeverEndReachEveryBlobAllTheSame) {
+// Each scrub starts at a different blob.
+TEST_F(MaintenanceTest, InterruptedScrubsEventuallyReachEveryBlob) {
   auto options = small_options();
   options.scrub_interval = std::chrono::minutes(1);
-  Fixture watched(options);
+  Fixture scrubbed(options);
   std::vector<std::string> blobs;
   for (const char c : {'a', 'b', 'c', 'd', 'e', 'f'}) blobs.emplace_back(4 * MiB, c);  // 80 ms each
   std::ranges::sort(blobs, {}, [](const std::string& content) { return digest(content); });
-  for (const auto& content : blobs) watched.push_blob("team/app", content);
+  for (const auto& content : blobs) scrubbed.push_blob("team/app", content);
   const std::string hex = digest(blobs.back()).hex();
-  watched.disk.flip("/data/blobs/sha256/" + hex.substr(0, 2) + "/" + hex, 0);
+  scrubbed.disk.flip("/data/blobs/sha256/" + hex.substr(0, 2) + "/" + hex, 0);
   int starts = 0;
-  for (; starts < 40 && watched.node->status().corrupt_blobs == 0; ++starts) {
-    watched.restart();
-    watched.run_for(std::chrono::milliseconds(60'150));
+  for (; starts < 40 && scrubbed.node->status().corrupt_blobs == 0; ++starts) {
+    scrubbed.restart();
+    scrubbed.run_for(std::chrono::milliseconds(60'150));
   }
   EXPECT_LT(starts, 40);
 }
 
-TEST_F(UpkeepTest, ABlobThatCannotBeReadIsToldAndDoesNotEndTheScrub) {
+TEST_F(MaintenanceTest, UnreadableBlobIsReportedAndScrubContinues) {
   std::vector<std::string> blobs = {"one", "two"};
   std::ranges::sort(blobs, {}, [](const std::string& content) { return digest(content); });
   for (const auto& content : blobs) fixture.push_blob("team/app", content);
@@ -287,11 +288,11 @@ TEST_F(UpkeepTest, ABlobThatCannotBeReadIsToldAndDoesNotEndTheScrub) {
   ASSERT_TRUE(report);
   EXPECT_EQ(report->unreadable, std::vector{digest(blobs[0])});
   EXPECT_EQ(report->corrupt, std::vector{digest(blobs[1])});
-  EXPECT_EQ(fixture.pull_blob("team/app", digest(blobs[0])), blobs[0]) << "it stays where it is";
+  EXPECT_EQ(fixture.pull_blob("team/app", digest(blobs[0])), blobs[0]) << "an unreadable blob is not quarantined";
 }
 
-// Put away by an earlier scrub, or removed by hand: the image is broken all the same.
-TEST_F(UpkeepTest, AScrubNamesWhatImagesNeedAndHasNoFileUntilItIsPushedAgain) {
+// The image is broken whether an earlier scrub quarantined the file or an operator removed it.
+TEST_F(MaintenanceTest, ScrubReportsMissingBlobsUntilTheyArePushedAgain) {
   const auto file = [](std::string_view content) {
     const std::string hex = digest(content).hex();
     return "/data/blobs/sha256/" + hex.substr(0, 2) + "/" + hex;
@@ -304,7 +305,7 @@ TEST_F(UpkeepTest, AScrubNamesWhatImagesNeedAndHasNoFileUntilItIsPushedAgain) {
   const std::string body = fixture.push_image("team/app", "v1", {"one", "two"});
   fixture.push_blob("team/app", "loose");
   fixture.disk.flip(file("one"), 0);
-  EXPECT_TRUE(missing().empty()) << "it is told as corrupt";
+  EXPECT_TRUE(missing().empty()) << "the first scrub reports it as corrupt";
   EXPECT_EQ(missing(), std::vector{digest("one")});
   ASSERT_TRUE(fixture.disk.remove(file("two")));
   EXPECT_EQ(missing().size(), 2U);
@@ -313,7 +314,7 @@ TEST_F(UpkeepTest, AScrubNamesWhatImagesNeedAndHasNoFileUntilItIsPushedAgain) {
   EXPECT_EQ(missing(), std::vector{digest("two")});
   ASSERT_TRUE(fixture.remove("team/app", digest(body).text()));
   ASSERT_TRUE(fixture.run(fixture.registry().delete_blob(fixture.alice(), name("team/app"), digest("two"))));
-  EXPECT_TRUE(missing().empty()) << "nothing shows it any more";
+  EXPECT_TRUE(missing().empty()) << "no record references it any more";
 }
 
 }  // namespace

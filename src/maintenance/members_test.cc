@@ -1,6 +1,7 @@
-// Upkeep of several members over one catalog: one advances the clock, one sweeps records, all sweep their bytes.
-#include "registry/testing/test_cluster.h"
+// Tests maintenance on several nodes that share a catalog. One node advances the GC clock, one sweeps records, and all
+// sweep their own blob files.
 #include "maintenance/maintenance.h"
+#include "registry/testing/test_cluster.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -9,8 +10,9 @@ using namespace registry::testing;
 
 const Options options{.grace = std::chrono::seconds(80), .interval = std::chrono::hours(1000)};  // a tick is 10 s
 
-struct Keeper {
-  Keeper(TestCluster& fixture, const std::string& id, Options with = options) : member(fixture[id]), scope(member.executor) {
+struct MaintainedNode {
+  MaintainedNode(TestCluster& fixture, const std::string& id, Options with = options)
+      : member(fixture[id]), scope(member.executor) {
     Ports ports{.store = member.store,
                 .catalog = *member.catalog,
                 .blobs = *member.blobs,
@@ -18,22 +20,24 @@ struct Keeper {
                 .clock = member.clock,
                 .log = member.log,
                 .expire_uploads = [raw = &member] { return raw->registry->expire_uploads(); }};
-    ports.open_body = [raw = &member](oci::Digest digest) { return raw->copies->obtain(std::move(digest)); };
-    upkeep = std::make_unique<Maintenance>(std::move(ports), std::move(with));
+    ports.open_body = [raw = &member](oci::Digest digest) {
+      return raw->replication->fetcher().fetch(std::move(digest));
+    };
+    background = std::make_unique<Maintenance>(std::move(ports), std::move(with));
   }
-  ~Keeper() { sim::run(world, member.executor, scope.close()); }
-  Result<void> collect() { return member.run(upkeep->collect()); }
+  ~MaintainedNode() { sim::run(world, member.executor, scope.close()); }
+  Result<void> collect() { return member.run(background->collector().collect()); }
 
   Member& member;
   sim::World& world = member.world();
-  std::unique_ptr<Maintenance> upkeep;
+  std::unique_ptr<Maintenance> background;
   io::TaskScope scope;
 };
 
 class MembersTest : public ::testing::Test {
  protected:
   std::uint64_t tick() { return fixture.shared.catalog->newest_tick(); }
-  // Runs for that long; the shortest time between two ticks' beginnings.
+  // Runs for `span` and returns the shortest time between the starts of two ticks.
   io::Duration shortest_tick(io::Duration span) {
     io::Duration shortest = io::Duration::max();
     const auto end = fixture.shared.world.now() + span;
@@ -46,10 +50,10 @@ class MembersTest : public ::testing::Test {
     }
     return shortest;
   }
-  std::unique_ptr<Keeper> start(const std::string& id) {
-    auto keeper = std::make_unique<Keeper>(fixture, id);
-    keeper->upkeep->run(keeper->scope);
-    return keeper;
+  std::unique_ptr<MaintainedNode> start(const std::string& id) {
+    auto node = std::make_unique<MaintainedNode>(fixture, id);
+    node->background->run(node->scope);
+    return node;
   }
 
   TestCluster fixture{3};
@@ -59,79 +63,79 @@ class MembersTest : public ::testing::Test {
   io::Duration began_{};
 };
 
-constexpr io::Duration least = std::chrono::milliseconds(9950);  // a tick, less the pace of looking
+constexpr io::Duration min_tick = std::chrono::milliseconds(9950);  // One tick, minus the polling error.
 
-TEST_F(MembersTest, TheClockAdvancesOnceATickWhateverTheNumberOfMembers) {
+TEST_F(MembersTest, ClockAdvancesOncePerTickRegardlessOfNodeCount) {
   auto one = start("n1");
   fixture.shared.world.run_for(std::chrono::seconds(3));
   auto two = start("n2");
   fixture.shared.world.run_for(std::chrono::seconds(4));
   auto three = start("n3");
   const auto before = tick();
-  EXPECT_GE(shortest_tick(std::chrono::seconds(200)), least);
+  EXPECT_GE(shortest_tick(std::chrono::seconds(200)), min_tick);
   EXPECT_GE(tick() - before, 15U);
   EXPECT_LE(tick() - before, 20U);
 }
 
-// Whoever takes over has measured the tick from where it saw it begin: no tick is cut short, so ages never run ahead.
-TEST_F(MembersTest, ATakeOverCutsNoTickShort) {
+// A new leader times the tick from when it saw the tick begin, so ages never run ahead.
+TEST_F(MembersTest, LeaderChangeDoesNotShortenTick) {
   for (int phase = 1; phase < 10; ++phase) {
     auto one = start("n1");
     fixture.shared.world.run_for(std::chrono::seconds(phase));
     auto two = start("n2");
-    EXPECT_GE(shortest_tick(std::chrono::seconds(25)), least) << phase;
+    EXPECT_GE(shortest_tick(std::chrono::seconds(25)), min_tick) << phase;
     one.reset();
     const auto before = tick();
-    EXPECT_GE(shortest_tick(std::chrono::seconds(60)), least) << phase;
+    EXPECT_GE(shortest_tick(std::chrono::seconds(60)), min_tick) << phase;
     EXPECT_GE(tick() - before, 2U) << phase;
   }
 }
 
-TEST_F(MembersTest, EveryMemberSweepsItsOwnBytesThoughOneSweepsTheRecords) {
+TEST_F(MembersTest, EveryNodeSweepsItsOwnFilesWhileOneSweepsRecords) {
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "gone"));
   fixture.tick(11);
   const bool on_two = fixture["n2"].has_file(digest("gone"));
-  Keeper one(fixture, "n1");
-  Keeper other(fixture, on_two ? "n2" : "n3");
+  MaintainedNode one(fixture, "n1");
+  MaintainedNode other(fixture, on_two ? "n2" : "n3");
   ASSERT_TRUE(one.collect());
   EXPECT_FALSE(fixture.shared.now().blob(name("team/app"), digest("gone")).value());
   fixture.tick(3);
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "stays"));
   ASSERT_TRUE(other.collect());
-  EXPECT_EQ(other.upkeep->swept_blobs(), 1U);
-  EXPECT_EQ(other.upkeep->swept_records(), 0U);
+  EXPECT_EQ(other.background->collector().swept_blobs(), 1U);
+  EXPECT_EQ(other.background->collector().swept_records(), 0U);
   ASSERT_TRUE(one.collect());
-  EXPECT_EQ(fixture.copies_of(digest("gone")), 0U);
-  EXPECT_EQ(fixture.copies_of(digest("stays")), 2U);
+  EXPECT_EQ(fixture.replica_count(digest("gone")), 0U);
+  EXPECT_EQ(fixture.replica_count(digest("stays")), 2U);
 }
 
-TEST_F(MembersTest, OneMemberAppliesRetentionAndAnyUndoesIt) {
-  Options keeping = options;
-  keeping.retention.policies.resize(1);
-  keeping.retention.policies[0].repositories.push_back(oci::Glob::compile("**").value());
-  keeping.retention.policies[0].keep_tags.resize(1);
-  keeping.retention.policies[0].keep_tags[0].most_recently_pushed = 1;
+TEST_F(MembersTest, OneNodeAppliesRetentionAndAnyNodeCanUndoIt) {
+  Options with_retention = options;
+  with_retention.retention.policies.resize(1);
+  with_retention.retention.policies[0].repositories.push_back(oci::Glob::compile("**").value());
+  with_retention.retention.policies[0].keep_tags.resize(1);
+  with_retention.retention.policies[0].keep_tags[0].most_recently_pushed = 1;
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "{}"));
   for (const char* tag : {"v1", "v2"}) {
     ASSERT_TRUE(fixture["n1"].push_manifest("team/app", tag,
-                                        image("{}", {}, R"(,"annotations":{"a":")" + std::string(tag) + "\"}")));
+                                            image("{}", {}, R"(,"annotations":{"a":")" + std::string(tag) + "\"}")));
   }
   const auto tags = [this] { return fixture.shared.now().list_tags(name("team/app"), {}, 10).value().names; };
-  Keeper one(fixture, "n1", keeping);
-  Keeper other(fixture, "n2", keeping);
+  MaintainedNode one(fixture, "n1", with_retention);
+  MaintainedNode other(fixture, "n2", with_retention);
   ASSERT_TRUE(one.collect());
   ASSERT_TRUE(other.collect());
-  EXPECT_EQ(one.upkeep->expired_tags(), 1U);
-  EXPECT_EQ(other.upkeep->expired_tags(), 0U);
+  EXPECT_EQ(one.background->retention().expired_tags(), 1U);
+  EXPECT_EQ(other.background->retention().expired_tags(), 0U);
   EXPECT_EQ(tags(), (std::vector<std::string>{"v2"}));
-  const auto undone = other.member.run(other.upkeep->undo(std::nullopt, [](const std::string&) {}));
+  const auto undone = other.member.run(other.background->gc_restore().restore(std::nullopt, [](const std::string&) {}));
   ASSERT_TRUE(undone);
   EXPECT_EQ(undone->tags, 1U);
   EXPECT_EQ(tags(), (std::vector<std::string>{"v1", "v2"}));
 }
 
-// References that stand in the body only: a member whose view lacks them reads the body, from a peer if it must, and
-// the others have nothing to do then.
+// A node whose view lacks the references of a large manifest reads the body, from a peer if necessary. The nodes that
+// share the view then have nothing to do.
 TEST_F(MembersTest, ReferencesAreLoadedFromAnyMemberOnce) {
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "{}"));
   const std::string large = R"(,"annotations":{"a":")" + std::string(40'000, 'x') + "\"}";
@@ -140,18 +144,18 @@ TEST_F(MembersTest, ReferencesAreLoadedFromAnyMemberOnce) {
   fixture.rebuild_view();
   ASSERT_EQ(fixture.shared.now().unloaded(10)->size(), 1U);
   const std::string lacking = fixture["n2"].has_file(digest(body)) ? "n3" : "n2";
-  Keeper first(fixture, lacking);
+  MaintainedNode first(fixture, lacking);
   ASSERT_TRUE(first.collect());
   EXPECT_TRUE(fixture.shared.now().unloaded(10)->empty());
   EXPECT_TRUE(fixture[lacking].has_file(digest(body)));
   const auto revision = fixture.shared.now().revision();
-  Keeper second(fixture, "n1");
+  MaintainedNode second(fixture, "n1");
   ASSERT_TRUE(second.collect());
   EXPECT_TRUE(fixture.shared.now().mod_of(catalog::keys::manifest(name("team/app"), digest(body))).value() <= revision);
 }
 
-// A body that nobody has now does not stop the cycle; nothing is swept where it might be held.
-TEST_F(MembersTest, ABodyThatCannotBeHadNowHoldsUpOnlyWhatItMightHold) {
+// An unavailable manifest body does not stop the cycle, but nothing that it might reference is swept.
+TEST_F(MembersTest, UnavailableBodyBlocksOnlyWhatItMightReference) {
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "{}"));
   ASSERT_TRUE(fixture["n1"].push_blob("team/other", "loose"));
   const std::string large = R"(,"annotations":{"a":")" + std::string(40'000, 'x') + "\"}";
@@ -160,14 +164,14 @@ TEST_F(MembersTest, ABodyThatCannotBeHadNowHoldsUpOnlyWhatItMightHold) {
   fixture.rebuild_view();
   for (const char* id : {"n1", "n2", "n3"}) (void)fixture[id].disk.remove(Member::path_of(digest(body)));
   fixture.tick(11);
-  Keeper keeper(fixture, "n1");
-  ASSERT_TRUE(keeper.collect());
+  MaintainedNode node(fixture, "n1");
+  ASSERT_TRUE(node.collect());
   EXPECT_FALSE(fixture.shared.now().blob(name("team/other"), digest("loose")).value());
   EXPECT_TRUE(fixture.shared.now().blob(name("team/app"), digest("{}")).value());
-  EXPECT_EQ(keeper.upkeep->swept_blobs(), 0U);
+  EXPECT_EQ(node.background->collector().swept_blobs(), 0U);
 }
 
-TEST_F(MembersTest, ManyBodiesThatAreLostDoNotKeepTheOthersFromBeingLoaded) {
+TEST_F(MembersTest, LostBodiesDoNotPreventLoadingOthers) {
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "{}"));
   std::vector<oci::Digest> bodies;
   for (std::size_t i = 0; i < 45; ++i) {
@@ -179,13 +183,13 @@ TEST_F(MembersTest, ManyBodiesThatAreLostDoNotKeepTheOthersFromBeingLoaded) {
   for (const char* id : {"n1", "n2", "n3"}) {
     for (std::size_t i = 0; i < 42; ++i) (void)fixture[id].disk.remove(Member::path_of(bodies[i]));
   }
-  Keeper keeper(fixture, "n1");
-  ASSERT_TRUE(keeper.collect());
+  MaintainedNode node(fixture, "n1");
+  ASSERT_TRUE(node.collect());
   EXPECT_EQ(fixture.shared.now().unloaded(100)->size(), 42U);
 }
 
-// A view that lags shows nothing of the commit that took the leadership; it is held all the same, by its true revision.
-TEST_F(MembersTest, LeadershipIsHeldThoughTheViewLags) {
+// A lagging view does not show the commit that acquired the leadership. hold() must still return the correct revision.
+TEST_F(MembersTest, LeadershipIsAcquiredDespiteLaggingView) {
   std::vector<std::unique_ptr<meta::sqlite::ReadTransaction>> old;
   auto& shared = fixture.shared;
   catalog::Catalog::Read read = [&]() -> Result<std::unique_ptr<meta::sqlite::ReadTransaction>> {
@@ -206,8 +210,8 @@ TEST_F(MembersTest, LeadershipIsHeldThoughTheViewLags) {
   EXPECT_FALSE(*sim::run(shared.world, shared.executor, other.hold()));
 }
 
-// So that a leader that cannot act does not keep others from it.
-TEST_F(MembersTest, WhoLetsALeadershipGoIsFollowedByAnother) {
+// A leader that cannot act must not block the other nodes.
+TEST_F(MembersTest, ReleasedLeadershipPassesToAnotherNode) {
   auto& shared = fixture.shared;
   jobs::TaskLeader first(*shared.store, *shared.catalog, "etcd");
   jobs::TaskLeader second(*shared.store, *shared.catalog, "etcd");

@@ -1,16 +1,17 @@
-// Backup, restore and recover with real etcd servers: Debian's 3.4 and a current one. A missing program skips the test.
+// Tests backup, restore and recovery against real etcd servers: Debian's 3.4 and a current release. A test is skipped
+// if its etcd is not installed.
 #include "managed_etcd/backup.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "io/wait.h"
+#include "managed_etcd/renew_cluster.h"
 #include "meta/etcd/grpc_channel.h"
 #include "meta/etcd/testing/etcd_server.h"
 #include "pki/cluster_directory.h"
 #include "pki/files.h"
 #include "sim/ports/testing/harnesses.h"
-#include "managed_etcd/renew_cluster.h"
 
 namespace hansa::managed_etcd {
 namespace {
@@ -18,11 +19,11 @@ namespace {
 using namespace std::chrono_literals;
 using meta::etcd::ChannelSettings;
 
-struct Kind {
+struct EtcdRelease {
   const char* name;
   std::string (*binary)();
 };
-void PrintTo(const Kind& kind, std::ostream* out) {
+void PrintTo(const EtcdRelease& kind, std::ostream* out) {
   *out << kind.name;
 }
 
@@ -31,7 +32,7 @@ std::string code(const Result<T>& result) {
   return result ? "ok" : describe(result.error());
 }
 
-class BackupTest : public testing::TestWithParam<Kind> {
+class BackupTest : public testing::TestWithParam<EtcdRelease> {
  protected:
   void SetUp() override {
     binary = GetParam().binary();
@@ -50,9 +51,11 @@ class BackupTest : public testing::TestWithParam<Kind> {
     EtcdSettings settings;
   };
   Machine machine(const std::string& name) {
-    Machine out{
-        .place = {.root = harness.directory() + "/" + name, .node = name, .disk = "disk-" + name, .hosts = {"localhost"}},
-        .settings = {}};
+    Machine out{.place = {.root = harness.directory() + "/" + name,
+                          .node = name,
+                          .disk = "disk-" + name,
+                          .hosts = {"localhost"}},
+                .settings = {}};
     EXPECT_TRUE(harness.disk().make_directories(out.place.root));
     const auto paths = pki::cluster_paths(out.place.root);
     out.settings.binary = binary;
@@ -67,11 +70,11 @@ class BackupTest : public testing::TestWithParam<Kind> {
     used.push_back(out.settings);
     return out;
   }
-  // A cluster of one, running.
-  void found(const Machine& at, const std::string& nonce) {
+  // Starts a single-member cluster.
+  void bootstrap(const Machine& at, const std::string& nonce) {
     ASSERT_TRUE(write_new_cluster(harness.disk(), harness.clock(), harness.random(), at.place, at.settings, nonce));
     EtcdProcess process(harness.disk(), harness.clock(), at.settings);
-    const auto started = process.start(EtcdStart::founding, at.settings.name + "=" + peer_url(at.settings));
+    const auto started = process.start(EtcdStart::bootstrap, at.settings.name + "=" + peer_url(at.settings));
     ASSERT_TRUE(started) << describe(started.error());
     ASSERT_TRUE(write_marker(harness.disk(), at.settings.data_dir, {"", at.place.disk, nonce}));
   }
@@ -83,29 +86,30 @@ class BackupTest : public testing::TestWithParam<Kind> {
   }
   template <class T>
   Result<T> run(io::Task<Result<T>> task) {
-    Result<T> out = make_error(ErrorCode::internal, "it did not run");
+    Result<T> out = make_error(ErrorCode::internal, "the task did not run");
     const auto body = [](io::Task<Result<T>> inner, Result<T>& to) -> io::Task<void> {
       to = co_await std::move(inner);
     };
     harness.run(body(std::move(task), out));
     return out;
   }
-  // Once etcd answers. Puts when `value` is given; the value that is there then.
+  // Waits for etcd, writes `value` unless it is empty, and returns the stored value.
   Result<std::string> record(ChannelSettings at, std::string value = {}) {
-    const auto body = [](std::shared_ptr<meta::etcd::Channel> wire, std::string put) -> io::Task<Result<std::string>> {
-      for (int tries = 0; !(co_await wire->status(1s)) && tries < 100; ++tries) {
+    const auto body = [](std::shared_ptr<meta::etcd::Channel> connection,
+                         std::string put) -> io::Task<Result<std::string>> {
+      for (int tries = 0; !(co_await connection->status(1s)) && tries < 100; ++tries) {
         HANSA_CO_CHECK(co_await io::sleep_for(50ms));
       }
       meta::etcd::TxnRequest txn;
       txn.success.push_back({.key = "hansa/head", .value = put});
-      if (!put.empty()) HANSA_CO_CHECK(co_await wire->txn(txn, 3s));
+      if (!put.empty()) HANSA_CO_CHECK(co_await connection->txn(txn, 3s));
       meta::etcd::RangeRequest request;
       request.key = "hansa/head";
-      HANSA_CO_TRY(const auto got, co_await wire->range(request, 3s));
+      HANSA_CO_TRY(const auto got, co_await connection->range(request, 3s));
       co_return got.values.empty() ? std::string() : got.values.front().value;
     };
-    HANSA_TRY(auto wire, runtime.channels()(at));
-    return run(body(std::move(wire), std::move(value)));
+    HANSA_TRY(auto connection, runtime.channels()(at));
+    return run(body(std::move(connection), std::move(value)));
   }
   Result<BackupInfo> take_backup(const Machine& at, const std::string& nonce, const std::string& file) {
     return run(backup(harness.disk(), harness.clock(),
@@ -122,9 +126,9 @@ class BackupTest : public testing::TestWithParam<Kind> {
   std::vector<EtcdSettings> used;
 };
 
-TEST_P(BackupTest, ABareMachineGoesOnFromABackupAsANewClusterThatRefusesTheOld) {
+TEST_P(BackupTest, RestoreCreatesNewClusterThatRejectsOldMembers) {
   const Machine old = machine("old");
-  ASSERT_NO_FATAL_FAILURE(found(old, "before"));
+  ASSERT_NO_FATAL_FAILURE(bootstrap(old, "before"));
   ASSERT_EQ(record(channel(old), "kept").value(), "kept");
   const std::string file = harness.directory() + "/snapshot";
   const auto info = take_backup(old, "before", file);
@@ -137,21 +141,21 @@ TEST_P(BackupTest, ABareMachineGoesOnFromABackupAsANewClusterThatRefusesTheOld) 
   ASSERT_TRUE(made) << describe(made.error());
   EXPECT_NE(made->cluster, "before");
   EXPECT_EQ(read_marker(harness.disk(), bare.settings.data_dir).value()->cluster, made->cluster);
-  ASSERT_TRUE(EtcdProcess(harness.disk(), harness.clock(), bare.settings).start(EtcdStart::again, {}));
+  ASSERT_TRUE(EtcdProcess(harness.disk(), harness.clock(), bare.settings).start(EtcdStart::restart, {}));
   EXPECT_EQ(code(record(channel(bare))), "ok");
   EXPECT_EQ(record(channel(bare)).value_or("none"), "kept");
-  ChannelSettings stranger = channel(old);  // though it knows the new authority
-  stranger.endpoint = client_url(bare.settings);
-  stranger.tls->ca = bare.settings.ca;
-  EXPECT_FALSE(run(runtime.maintenance()(stranger).value()->status(1s)));
+  ChannelSettings old_member = channel(old);  // It trusts the new CA but presents its old certificate.
+  old_member.endpoint = client_url(bare.settings);
+  old_member.tls->ca = bare.settings.ca;
+  EXPECT_FALSE(run(runtime.maintenance()(old_member).value()->status(1s)));
   const auto again = restore(harness.disk(), harness.clock(), harness.random(), bare.place, bare.settings, tool, file);
   ASSERT_FALSE(again);
   EXPECT_EQ(again.error().code, ErrorCode::exists);
 }
 
-TEST_P(BackupTest, ADamagedBackupIsRefusedBeforeAnythingIsWritten) {
+TEST_P(BackupTest, DamagedBackupIsRejectedBeforeAnythingIsWritten) {
   const Machine old = machine("old");
-  ASSERT_NO_FATAL_FAILURE(found(old, "before"));
+  ASSERT_NO_FATAL_FAILURE(bootstrap(old, "before"));
   ASSERT_TRUE(record(channel(old), "kept"));
   const std::string file = harness.directory() + "/snapshot";
   ASSERT_TRUE(take_backup(old, "before", file));
@@ -170,16 +174,16 @@ TEST_P(BackupTest, ADamagedBackupIsRefusedBeforeAnythingIsWritten) {
   EXPECT_FALSE(harness.disk().info(bare.place.root + "/cluster"));
 }
 
-TEST_P(BackupTest, ASurvivingVoterGoesOnAloneAndRefusesTheOthers) {
+TEST_P(BackupTest, RecoverMakesSurvivorSingleMemberAndRejectsOldMembers) {
   const Machine one = machine("one");
-  ASSERT_NO_FATAL_FAILURE(found(one, "before"));
+  ASSERT_NO_FATAL_FAILURE(bootstrap(one, "before"));
   ASSERT_TRUE(record(channel(one), "kept"));
-  const auto wire = runtime.maintenance()(channel(one)).value();
-  // A second voter that never comes takes the quorum away.
+  const auto connection = runtime.maintenance()(channel(one)).value();
+  // Adding a second voter that never starts destroys the quorum.
   const std::string absent = "https://127.0.0.1:" + std::to_string(meta::etcd::testing::reserve_port());
-  ASSERT_TRUE(run(wire->member_add(absent, false, 5s)));
+  ASSERT_TRUE(run(connection->member_add(absent, false, 5s)));
   ASSERT_FALSE(record(channel(one), "lost"));
-  for (const char* name : {"node.crt", "node.key"}) {  // what a member of before has
+  for (const char* name : {"node.crt", "node.key"}) {  // Save the credentials of an old member.
     const auto text = pki::read_file(harness.disk(), one.place.root + "/cluster/" + name).value();
     ASSERT_TRUE(pki::replace_file(harness.disk(), harness.directory() + "/" + name, text, io::OpenMode::create));
   }
@@ -189,7 +193,7 @@ TEST_P(BackupTest, ASurvivingVoterGoesOnAloneAndRefusesTheOthers) {
                            .clock = harness.clock(),
                            .random = harness.random(),
                            .channels = runtime.maintenance(),
-                           .say = [&steps](const std::string& step) { steps.push_back(step); }};
+                           .progress = [&steps](const std::string& step) { steps.push_back(step); }};
   const auto made = run(recover(ports, one.place, one.settings));
   ASSERT_TRUE(made) << describe(made.error());
   EXPECT_GE(steps.size(), 4U);
@@ -197,25 +201,25 @@ TEST_P(BackupTest, ASurvivingVoterGoesOnAloneAndRefusesTheOthers) {
   const auto marker = read_marker(harness.disk(), one.settings.data_dir).value();
   EXPECT_EQ(marker->cluster, made->cluster);
   EXPECT_FALSE(marker->member.empty());
-  EXPECT_TRUE(harness.disk().info(one.settings.data_dir + "/member.copy-1/member/wal")) << "what etcd had is kept";
+  EXPECT_TRUE(harness.disk().info(one.settings.data_dir + "the original etcd data is kept")) << "what etcd had is kept";
   EXPECT_EQ(record(channel(one), "after").value_or("none"), "after");
   const std::string directory = harness.directory();
-  const ChannelSettings stranger{
+  const ChannelSettings old_member{
       .endpoint = client_url(one.settings),
       .tls = meta::etcd::ClientTls{one.settings.ca, directory + "/node.crt", directory + "/node.key"},
       .user = {},
       .password = {}};
-  EXPECT_FALSE(run(runtime.maintenance()(stranger).value()->status(1s)));
+  EXPECT_FALSE(run(runtime.maintenance()(old_member).value()->status(1s)));
 }
 
-TEST_P(BackupTest, DataFromAnotherDiskAreNothingToRecoverFrom) {
+TEST_P(BackupTest, RecoverRejectsDataOfAnotherDiskOrCluster) {
   const Machine one = machine("one");
-  ASSERT_NO_FATAL_FAILURE(found(one, "before"));
+  ASSERT_NO_FATAL_FAILURE(bootstrap(one, "before"));
   const RecoverPorts ports{.disk = harness.disk(),
                            .clock = harness.clock(),
                            .random = harness.random(),
                            .channels = runtime.maintenance(),
-                           .say = [](const std::string&) {}};
+                           .progress = [](const std::string&) {}};
   auto elsewhere = one.place;
   elsewhere.disk = "another";
   EXPECT_EQ(run(recover(ports, elsewhere, one.settings)).error().code, ErrorCode::precondition);
@@ -224,8 +228,8 @@ TEST_P(BackupTest, DataFromAnotherDiskAreNothingToRecoverFrom) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Etcd, BackupTest,
-                         testing::Values(Kind{"v34", meta::etcd::testing::debian_etcd},
-                                         Kind{"v36", meta::etcd::testing::current_etcd}),
+                         testing::Values(EtcdRelease{"v34", meta::etcd::testing::debian_etcd},
+                                         EtcdRelease{"v36", meta::etcd::testing::current_etcd}),
                          [](const auto& info) { return std::string(info.param.name); });
 
 }  // namespace

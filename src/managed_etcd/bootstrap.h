@@ -1,4 +1,4 @@
-// Founding a cluster on this machine: its first voter, and the records of the single node that it was before.
+// Copies the metadata of a single node into the etcd of a newly bootstrapped cluster.
 #pragma once
 
 #include <cstdint>
@@ -11,14 +11,20 @@
 
 namespace hansa::managed_etcd {
 
-inline constexpr std::size_t ranked_tags = 1000;  // the newest of each repository
+// The number of newest tags per repository whose exact push order is preserved.
+inline constexpr std::size_t ranked_tags = 1000;
 
-// Copies every record of `from`, which nobody changes meanwhile, below `prefix` of an empty etcd: tags last, so that a
-// manifest is never younger than they are, and in the order of their pushes, the newest ranked_tags of a repository
-// each in a revision of its own: retention goes by it. What only an older manifest of the same digest showed stays
-// behind, and so do leased keys and head; the slow clock begins anew, since its marks are revisions of the old store
-// (everything looks young, which is safe). Each batch puts head. exists: there are records below the prefix already.
-// Returns how many were copied.
+// Copies the records of `from` into an empty etcd under `prefix` and returns their number. `from` must not change
+// during the call. Each batch also writes the key `head`.
+//
+//  - Tags are copied last, because a tag is visible only if its manifest is not newer than the tag.
+//  - Tags are copied in push order, and each of the newest `ranked_tags` of a repository gets its own revision, because
+//    retention ranks tags by revision.
+//  - Tags of a deleted manifest that was later pushed again, leased keys and the old `head` are not copied.
+//  - The history of the GC clock is cleared, because it refers to revisions of the old store. All content then appears
+//    recent, which is safe.
+//
+// Fails with ErrorCode::exists if etcd already has records under `prefix`.
 io::Task<Result<std::uint64_t>> copy_records(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix);
 
 }  // namespace hansa::managed_etcd

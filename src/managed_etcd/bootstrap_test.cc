@@ -1,4 +1,4 @@
-// What a single node has becomes a cluster's: the same images, and the same order of their pushes.
+// Tests that copying a single node's records into etcd preserves its images and their push order.
 #include "managed_etcd/bootstrap.h"
 
 #include "catalog/testing/fixture.h"
@@ -9,14 +9,14 @@ namespace {
 
 using catalog::testing::image;
 
-class FoundTest : public ::testing::Test {
+class BootstrapTest : public ::testing::Test {
  protected:
   void copy() {
     auto channel = etcd.channels()({.endpoint = "one", .tls = {}, .user = {}, .password = {}}).value();
     const auto copied = sim::run(fixture.world, fixture.executor, copy_records(*fixture.store, *channel, "hansa/"));
     ASSERT_TRUE(copied) << describe(copied.error());
   }
-  // 0: it is not there.
+  // Returns the key's modification revision, or 0 if the key does not exist.
   meta::Revision mod(const std::string& key) const {
     const auto found = etcd.state().keys.find("hansa/" + key);
     return found == etcd.state().keys.end() ? 0 : found->second.mod;
@@ -26,8 +26,8 @@ class FoundTest : public ::testing::Test {
   sim::EtcdModel etcd{fixture.world};
 };
 
-// Retention keeps the newest by it.
-TEST_F(FoundTest, TagsComeInTheOrderOfTheirPushes) {
+// Retention relies on this order to keep the newest tags.
+TEST_F(BootstrapTest, TagsAreCopiedInPushOrder) {
   const std::vector<std::string> pushed{"z", "b", "y", "a", "c"};
   for (const std::string& tag : pushed) {
     fixture.put("app", "image " + tag, image({}), {tag});
@@ -44,7 +44,7 @@ TEST_F(FoundTest, TagsComeInTheOrderOfTheirPushes) {
   }
 }
 
-TEST_F(FoundTest, WhatADeletedManifestLeftBehindIsNotSeenAgain) {
+TEST_F(BootstrapTest, TagOfDeletedManifestDoesNotReappear) {
   fixture.put("app", "m", image({}), {"old"});
   fixture.must([](const catalog::Planning& planning) -> Result<catalog::Plan> {
     const std::string key = catalog::keys::manifest(catalog::testing::name("app"), catalog::testing::digest("m"));

@@ -1,18 +1,22 @@
-// The planner of voters, pure: what etcd's members, the seats and the cluster's members say, in; at most one next step,
-// out. Rules (DESIGN.md section 2; H3):
+// Decides the next change to the managed etcd cluster. The functions are pure. They take the state of etcd's members,
+// the voter registrations and the Hansa nodes, and return at most one step. See docs/design/membership.md.
 //
-//  - one change at a time: while a learner is there, nothing is added
-//  - a seat that is asked for makes the old member of that node go first: its data is gone, so its vote must not count
-//  - a voter is removed only while the others that answer are a quorum of all, and at least two (or all that remain);
-//    of two, while both answer
-//  - a learner is promoted only when it answers itself, at the leader's index, and its node said that it started it
-//  - a member whose node is gone for ever is removed; one that is dead for long is replaced first, if somebody can, but
-//    goes first where its replacement has its address
-//  - a voter too many goes once all answer (a dead one came back after its replacement)
-//  - a learner that has not answered for long goes, and whoever has waited longest for a seat is next
-//  - two members rest at two voters, shown as degraded
-//  - while all answer and nothing else is to do, one at a time gives back what its database does not use, the leader
-//    last: etcd goes by the file's size, and refuses writes near its quota, and pushes are refused before
+// The rules are:
+//
+//  - Only one change is in progress at a time. No member is added while there is a learner.
+//  - If a node requests a new registration, its old member is removed first. That member has lost its data, so its vote
+//    must not count (H3).
+//  - A voter is removed only if the other responding voters form a quorum of the current membership and number at least
+//    two (or are all that remain). One of two voters is removed only while both respond.
+//  - A learner is promoted only if it responds, has caught up with the leader, and its node has recorded that it
+//    started it.
+//  - The member of a permanently removed node is removed. The member of a node that has been dead for a long time is
+//    removed after a replacement has been promoted, or before that if the replacement has the same address.
+//  - A surplus voter is removed once all voters respond. This happens when a dead voter returns after being replaced.
+//  - A learner that has not responded for a long time is removed, and the node that has waited longest is added next.
+//  - A cluster of two nodes stays at two voters and is reported as degraded.
+//  - If all voters respond and no other step is due, databases are defragmented one at a time, the leader's last. etcd
+//    compares the file size with its quota, and Hansa rejects pushes before that quota is reached.
 #pragma once
 
 #include <cstdint>
@@ -23,53 +27,59 @@
 
 namespace hansa::managed_etcd {
 
-inline constexpr std::uint64_t promote_lag = 1000;  // raft entries behind the leader
-inline constexpr double defragment_from = 0.6;      // of the quota, where less than half of that is in use
-inline constexpr double defragment_full_to = 0.7;   // of the quota: in use at most, where the file keeps pushes out
+inline constexpr std::uint64_t promote_lag = 1000;  // The most Raft entries that a learner may lag when it is promoted.
+// A database file that has reached this fraction of the quota is defragmented if less than half of it is in use.
+inline constexpr double defragment_from = 0.6;
+// A file that is large enough to block pushes is defragmented if less than this fraction of the quota is in use.
+inline constexpr double defragment_full_to = 0.7;
 
-struct Voter {  // a member of etcd
+struct Voter {  // A member of etcd: a voter or a learner.
   std::uint64_t id = 0;
-  std::string name;  // the node's id; empty: it never started
+  std::string name;  // The node id; empty if the member has never started.
   std::string peer_url = {};
-  std::string client_url = {};  // empty: it never started
+  std::string client_url = {};  // Empty if the member has never started.
   bool learner = false;
-  bool answers = false;       // it gave its own status just now
-  bool silent_long = false;   // it has not for longer than the repair delay
-  bool leader = false;        // this and what follows by its own word
-  std::uint64_t applied = 0;  // raft entries
-  std::uint64_t db_size = 0;  // bytes
+  bool responding = false;             // Whether it responded to the latest status request.
+  bool unresponsive_too_long = false;  // Whether it has not responded for longer than the repair delay.
+  bool leader = false;                 // This and the following fields come from the member's own status.
+  std::uint64_t applied = 0;           // The applied Raft index.
+  std::uint64_t db_size = 0;           // The size of the database file in bytes.
   std::uint64_t db_in_use = 0;
 };
 
-struct VoterNode {  // a member of the cluster
+struct VoterNode {  // A node of the Hansa cluster.
   std::string id;
   bool active = false;
   bool alive = false;
+  // Whether it was permanently removed from the cluster.
   bool gone = false;
-  bool dead_long = false;  // not alive for longer than the repair delay
+  bool dead_too_long = false;  // Whether it has been dead for longer than the repair delay.
 };
 
-struct VoterPicture {
+// The input of the planner.
+struct ClusterState {
+  // The configured number of voters.
   std::size_t wanted = 3;
-  std::uint64_t quota = 0;  // bytes of a voter's database
-  bool no_space = false;    // the alarm of a full one stands
+  std::uint64_t quota = 0;  // The size limit of a voter's database in bytes.
+  bool no_space = false;    // Whether etcd's NOSPACE alarm is raised.
   std::uint64_t leader_applied = 0;
   std::vector<Voter> voters;
   std::vector<VoterNode> nodes;
-  std::vector<Seat> seats;
+  std::vector<RegistrationEntry> registrations;
 };
 
 struct VoterStep {
   enum class Kind : std::uint8_t { none, add, promote, remove, defragment, disarm };
   Kind kind = Kind::none;
-  std::uint64_t member = 0;  // promote, remove, defragment
-  std::string node;          // add: whose seat is granted
+  std::uint64_t member = 0;  // The etcd member to promote, remove or defragment.
+  std::string node;          // For `add`, the node whose registration is granted.
 };
 
-VoterStep next_step(const VoterPicture& picture);
-// What is not as it should be, in words; empty: all is well.
-std::vector<std::string> degraded(const VoterPicture& picture);
-// Whether the others could go on without this node's voter.
-bool may_stop(const VoterPicture& picture, const std::string& node);
+// Returns the next step, or a step of Kind::none if there is nothing to do.
+VoterStep next_step(const ClusterState& cluster);
+// Returns a description of each problem for the operator. The result is empty if the voters are healthy.
+std::vector<std::string> degraded(const ClusterState& cluster);
+// Returns true if etcd keeps its quorum without the voter of `node`.
+bool may_stop(const ClusterState& cluster, const std::string& node);
 
 }  // namespace hansa::managed_etcd

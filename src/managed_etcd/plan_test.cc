@@ -1,5 +1,5 @@
-// The planner of voters in drawn worlds: machines go, come back, lose their disks. Every step it takes is judged
-// against what raft needs, and once the world rests all must be well again.
+// Tests the voter planner in randomized clusters whose machines fail, return and lose their disks. Every step is
+// checked against Raft's requirements, and the cluster must become healthy once the faults stop.
 #include "managed_etcd/plan.h"
 
 #include <gtest/gtest.h>
@@ -17,24 +17,25 @@ using Kind = VoterStep::Kind;
 
 struct Machine {
   bool up = true;
-  bool wiped = false;        // its etcd's data is gone
-  std::uint64_t member = 0;  // as which its etcd runs; 0: it does not
+  bool wiped = false;        // Whether its etcd data is lost.
+  std::uint64_t member = 0;  // The member id of its running etcd; 0 if none is running.
   int down_for = 0;
 };
 
-// A cluster as its parts see it, moved by steps of the planner and by accidents.
+// A model of a cluster that changes through planner steps and injected faults.
 class World {
  public:
   World(std::uint64_t seed, std::size_t machines, std::size_t wanted) : random_(seed) {
-    picture_.wanted = wanted;
+    cluster_.wanted = wanted;
     for (std::size_t i = 0; i < machines; ++i) machines_["n" + std::to_string(i)] = {};
-    Voter first{.id = ++last_, .name = "n0", .peer_url = url("n0"), .answers = true};
-    picture_.voters.push_back(first);
+    Voter first{.id = ++last_, .name = "n0", .peer_url = url("n0"), .responding = true};
+    cluster_.voters.push_back(first);
     machines_["n0"].member = first.id;
-    picture_.seats.push_back({.node = "n0", .record = seat("taken", "n0", first.id)});
+    cluster_.registrations.push_back(
+        {.node = "n0", .record = registration(RegistrationState::started, "n0", first.id)});
   }
 
-  void accident() {
+  void inject_fault() {
     auto& [name, machine] = *std::next(machines_.begin(), static_cast<long>(random_.below(machines_.size())));
     switch (random_.below(4)) {
       case 0: machine.up = false; break;
@@ -48,42 +49,43 @@ class World {
       default: break;
     }
   }
-  void all_return() {
+  void restart_all() {
     for (auto& [name, machine] : machines_) machine.up = true;
   }
 
-  // What every node does by itself: asks for a seat, starts etcd when it was granted, says so.
-  void nodes_act() {
+  // Does what each node does on its own: requests a registration, starts etcd once it is granted, and records the
+  // start.
+  void run_nodes() {
     for (auto& [name, machine] : machines_) {
       machine.down_for = machine.up ? 0 : machine.down_for + 1;
       if (!machine.up) continue;
-      auto found = std::ranges::find(picture_.seats, name, &Seat::node);
-      if (found == picture_.seats.end()) {
-        picture_.seats.push_back({.node = name, .record = seat("asked", name, 0)});
+      auto found = std::ranges::find(cluster_.registrations, name, &RegistrationEntry::node);
+      if (found == cluster_.registrations.end()) {
+        cluster_.registrations.push_back({.node = name, .record = registration(RegistrationState::requested, name, 0)});
         continue;
       }
       const bool known =
-          std::ranges::any_of(picture_.voters, [&](const Voter& v) { return v.id != 0 && v.id == machine.member; });
-      if (machine.wiped || (found->record.state == "taken" && !known)) {
-        found->record = seat("asked", name, 0);
+          std::ranges::any_of(cluster_.voters, [&](const Voter& v) { return v.id != 0 && v.id == machine.member; });
+      if (machine.wiped || (found->record.state == RegistrationState::started && !known)) {
+        found->record = registration(RegistrationState::requested, name, 0);
         machine.wiped = false;
         machine.member = 0;
-      } else if (found->record.state == "granted") {
+      } else if (found->record.state == RegistrationState::granted) {
         machine.member = number(found->record.member);
-        found->record.state = "taken";
+        found->record.state = RegistrationState::started;
       }
     }
-    for (auto& voter : picture_.voters) {
+    for (auto& voter : cluster_.voters) {
       const auto& machine = machines_[owner(voter)];
-      voter.answers = machine.up && machine.member == voter.id;
-      if (voter.answers) voter.name = owner(voter);
-      voter.applied = voter.answers ? 1'000'000 : 0;
+      voter.responding = machine.up && machine.member == voter.id;
+      if (voter.responding) voter.name = owner(voter);
+      voter.applied = voter.responding ? 1'000'000 : 0;
     }
-    picture_.leader_applied = 1'000'000;
-    picture_.nodes.clear();
+    cluster_.leader_applied = 1'000'000;
+    cluster_.nodes.clear();
     for (const auto& [name, machine] : machines_) {
-      picture_.nodes.push_back(
-          {.id = name, .active = true, .alive = machine.up, .gone = false, .dead_long = machine.down_for > 5});
+      cluster_.nodes.push_back(
+          {.id = name, .active = true, .alive = machine.up, .gone = false, .dead_too_long = machine.down_for > 5});
     }
   }
 
@@ -91,33 +93,34 @@ class World {
     return count([](const Voter& v) { return !v.learner; });
   }
   std::size_t answering() const {
-    return count([](const Voter& v) { return !v.learner && v.answers; });
+    return count([](const Voter& v) { return !v.learner && v.responding; });
   }
   bool has_quorum() const { return answering() >= voters() / 2 + 1; }
 
-  // Takes the next step where etcd could carry it out; checks it. False: there is none.
+  // Applies and checks the next step. Returns false if there is none or etcd has no quorum.
   bool step() {
-    const VoterStep next = next_step(picture_);
+    const VoterStep next = next_step(cluster_);
     if (next.kind == Kind::none || !has_quorum()) return false;
-    const auto found = std::ranges::find(picture_.voters, next.member, &Voter::id);
+    const auto found = std::ranges::find(cluster_.voters, next.member, &Voter::id);
     if (next.kind == Kind::add) {
       const auto learners = count([](const Voter& v) { return v.learner; });
       EXPECT_EQ(learners, 0U) << "one change at a time";
       const auto same = [&](const Voter& v) { return v.peer_url == url(next.node); };
-      EXPECT_TRUE(std::ranges::none_of(picture_.voters, same)) << "the old member of a URL goes first";
-      picture_.voters.push_back({.id = ++last_, .name = {}, .peer_url = url(next.node), .learner = true});
-      std::ranges::find(picture_.seats, next.node, &Seat::node)->record = seat("granted", next.node, last_);
+      EXPECT_TRUE(std::ranges::none_of(cluster_.voters, same)) << "the old member at a URL must be removed first";
+      cluster_.voters.push_back({.id = ++last_, .name = {}, .peer_url = url(next.node), .learner = true});
+      std::ranges::find(cluster_.registrations, next.node, &RegistrationEntry::node)->record =
+          registration(RegistrationState::granted, next.node, last_);
       owners_[last_] = next.node;
-    } else if (found == picture_.voters.end()) {
-      ADD_FAILURE() << "a step names a member that is not there";
+    } else if (found == cluster_.voters.end()) {
+      ADD_FAILURE() << "the step refers to an unknown member";
       return false;
     } else if (next.kind == Kind::promote) {
-      EXPECT_TRUE(found->learner && found->answers) << "only a learner that answers is promoted";
+      EXPECT_TRUE(found->learner && found->responding) << "only a learner that answers is promoted";
       EXPECT_FALSE(dead_ids_.contains(found->id)) << "a wiped member never votes again";
       found->learner = false;
     } else {
       const bool voted = !found->learner;
-      picture_.voters.erase(found);
+      cluster_.voters.erase(found);
       if (voted) {
         EXPECT_TRUE(has_quorum()) << "a removal lost the quorum";
         EXPECT_GE(answering(), std::min<std::size_t>(2, voters())) << "fewer than two healthy voters are left";
@@ -126,14 +129,14 @@ class World {
     return true;
   }
 
-  void expect_well(std::uint64_t seed) {
-    const std::size_t reachable = std::min(picture_.wanted, machines_.size());
+  void expect_healthy(std::uint64_t seed) {
+    const std::size_t reachable = std::min(cluster_.wanted, machines_.size());
     EXPECT_EQ(voters(), reachable) << "seed " << seed;
     EXPECT_EQ(answering(), reachable) << "seed " << seed;
-    EXPECT_EQ(picture_.voters.size(), reachable) << "seed " << seed;
-    for (const auto& voter : picture_.voters) EXPECT_FALSE(dead_ids_.contains(voter.id)) << "seed " << seed;
+    EXPECT_EQ(cluster_.voters.size(), reachable) << "seed " << seed;
+    for (const auto& voter : cluster_.voters) EXPECT_FALSE(dead_ids_.contains(voter.id)) << "seed " << seed;
   }
-  const VoterPicture& picture() const { return picture_; }
+  const ClusterState& cluster() const { return cluster_; }
   Machine& machine(const std::string& name) { return machines_[name]; }
   void wipe(const std::string& name) {
     dead_ids_.insert(machines_[name].member);
@@ -142,16 +145,16 @@ class World {
   }
   void settle(int rounds = 100) {
     for (int i = 0; i < rounds; ++i) {
-      nodes_act();
+      run_nodes();
       step();
     }
   }
 
  private:
   static std::string url(const std::string& node) { return "https://" + node + ":5380"; }
-  static VoterRegistration seat(std::string state, const std::string& node, std::uint64_t member) {
+  static VoterRegistration registration(RegistrationState state, const std::string& node, std::uint64_t member) {
     VoterRegistration out;
-    out.state = std::move(state);
+    out.state = state;
     out.peer_url = url(node);
     out.member = member_text(member);
     return out;
@@ -160,53 +163,53 @@ class World {
   std::string owner(const Voter& voter) const { return voter.peer_url.substr(8, voter.peer_url.find(':', 8) - 8); }
   template <class Is>
   std::size_t count(Is is) const {
-    return static_cast<std::size_t>(std::ranges::count_if(picture_.voters, is));
+    return static_cast<std::size_t>(std::ranges::count_if(cluster_.voters, is));
   }
 
   sim::SimRandom random_;
-  VoterPicture picture_;
+  ClusterState cluster_;
   std::map<std::string, Machine> machines_;
   std::map<std::uint64_t, std::string> owners_;
   std::set<std::uint64_t> dead_ids_;
   std::uint64_t last_ = 0x10;
 };
 
-TEST(VoterPlan, NoStepLosesTheQuorumAndARestingWorldBecomesWhole) {
-  std::size_t judged = 0;
+TEST(VoterPlan, NoStepLosesQuorumAndClusterHealsAfterFaultsStop) {
+  std::size_t checked = 0;
   for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
     World world(seed, 1 + seed % 5, seed % 7 == 0 ? 5 : 3);
     world.settle();
     for (int round = 0; round < 60; ++round) {
-      if (round % 3 == 0) world.accident();
-      world.nodes_act();
+      if (round % 3 == 0) world.inject_fault();
+      world.run_nodes();
       world.step();
       if (testing::Test::HasFailure()) FAIL() << "seed " << seed << ", round " << round;
     }
-    world.all_return();
+    world.restart_all();
     world.settle();
-    if (!world.has_quorum()) continue;  // too many disks were lost: for `hansa cluster recover`
-    ++judged;
-    world.expect_well(seed);
+    if (!world.has_quorum()) continue;  // Too many disks were lost; this needs `hansa cluster recover`.
+    ++checked;
+    world.expect_healthy(seed);
     if (testing::Test::HasFailure()) FAIL() << "seed " << seed;
   }
-  EXPECT_GT(judged, 500U);
+  EXPECT_GT(checked, 500U);
 }
 
-TEST(VoterPlan, AVoterWipedWhileAnotherIsAwayWaitsForItAndIsWholeAgainAfterwards) {
+TEST(VoterPlan, WipedVoterIsReplacedOnlyAfterAbsentVoterReturns) {
   World world(1, 3, 3);
   world.settle();
-  world.expect_well(1);
+  world.expect_healthy(1);
   world.machine("n1").up = false;
   world.wipe("n2");
   world.settle();
-  EXPECT_EQ(world.answering(), 1U) << "nobody took the wiped one's place";
-  EXPECT_EQ(next_step(world.picture()).kind, Kind::none);
+  EXPECT_EQ(world.answering(), 1U) << "the wiped voter must not be replaced without a quorum";
+  EXPECT_EQ(next_step(world.cluster()).kind, Kind::none);
   world.machine("n1").up = true;
   world.settle();
-  world.expect_well(1);
+  world.expect_healthy(1);
 }
 
-TEST(VoterPlan, ADeadVoterIsReplacedByAMachineWithoutASeatAndNotBeforeItsReplacementVotes) {
+TEST(VoterPlan, DeadVoterIsReplacedBySpareNode) {
   World world(1, 4, 3);
   world.settle();
   ASSERT_EQ(world.voters(), 3U);
@@ -216,144 +219,145 @@ TEST(VoterPlan, ADeadVoterIsReplacedByAMachineWithoutASeatAndNotBeforeItsReplace
   EXPECT_EQ(world.answering(), 3U);
 }
 
-// A destroyed machine's successor has its address, and the seat of the node that is gone stays.
-TEST(VoterPlan, ANewVoterAtTheAddressOfANodeThatIsGoneIsNotTakenForIts) {
-  const auto seat = [](std::string state, std::uint64_t member) {
+// The successor of a destroyed machine has the same address, and the removed node's registration still exists.
+TEST(VoterPlan, NewVoterIsNotAttributedToRemovedNodeWithSameAddress) {
+  const auto registration = [](RegistrationState state, std::uint64_t member) {
     VoterRegistration record;
-    record.state = std::move(state);
+    record.state = state;
     record.peer_url = "https://m:5380";
     record.member = member_text(member);
     return record;
   };
-  VoterPicture picture;
+  ClusterState cluster;
   for (const char* name : {"x", "y"}) {
-    picture.voters.push_back({.id = picture.voters.size() + 1, .name = name, .peer_url = name, .answers = true});
-    picture.nodes.push_back({.id = name, .active = true, .alive = true});
+    cluster.voters.push_back({.id = cluster.voters.size() + 1, .name = name, .peer_url = name, .responding = true});
+    cluster.nodes.push_back({.id = name, .active = true, .alive = true});
   }
-  picture.nodes.push_back({.id = "a", .gone = true});
-  picture.nodes.push_back({.id = "b", .active = true, .alive = true});
-  picture.seats.push_back({.node = "a", .record = seat("taken", 7)});
-  picture.seats.push_back({.node = "b", .record = seat("asked", 0)});
-  EXPECT_EQ(next_step(picture).kind, Kind::add);
-  EXPECT_EQ(next_step(picture).node, "b");
-  // Added, and granted; it has not started yet, so that nobody knows its name.
-  picture.voters.push_back({.id = 8, .name = {}, .peer_url = "https://m:5380", .learner = true});
-  EXPECT_EQ(next_step(picture).kind, Kind::remove) << "the commit of the grant was lost: it is added anew";
-  picture.seats.back().record = seat("granted", 8);
-  EXPECT_EQ(next_step(picture).kind, Kind::none);
-  picture.voters.back().answers = true;
-  picture.seats.back().record = seat("taken", 8);
-  EXPECT_EQ(next_step(picture).kind, Kind::promote);
+  cluster.nodes.push_back({.id = "a", .gone = true});
+  cluster.nodes.push_back({.id = "b", .active = true, .alive = true});
+  cluster.registrations.push_back({.node = "a", .record = registration(RegistrationState::started, 7)});
+  cluster.registrations.push_back({.node = "b", .record = registration(RegistrationState::requested, 0)});
+  EXPECT_EQ(next_step(cluster).kind, Kind::add);
+  EXPECT_EQ(next_step(cluster).node, "b");
+  // The member was added but has not started, so it has no name yet.
+  cluster.voters.push_back({.id = 8, .name = {}, .peer_url = "https://m:5380", .learner = true});
+  EXPECT_EQ(next_step(cluster).kind, Kind::remove)
+      << "the grant was not committed, so the member is removed and added again";
+  cluster.registrations.back().record = registration(RegistrationState::granted, 8);
+  EXPECT_EQ(next_step(cluster).kind, Kind::none);
+  cluster.voters.back().responding = true;
+  cluster.registrations.back().record = registration(RegistrationState::started, 8);
+  EXPECT_EQ(next_step(cluster).kind, Kind::promote);
 }
 
-// Two that vote, and a third machine.
-class VoterPictureTest : public ::testing::Test {
+// Starts with four nodes, two of which are voters.
+class VoterStepTest : public ::testing::Test {
  protected:
-  VoterPictureTest() {
+  VoterStepTest() {
     for (const char* name : {"a", "b", "c", "d"}) {
-      picture.nodes.push_back({.id = name, .active = true, .alive = true});
+      cluster.nodes.push_back({.id = name, .active = true, .alive = true});
     }
     add_voter("a").leader = true;
     add_voter("b");
-    picture.quota = 1000;
+    cluster.quota = 1000;
   }
   Voter& add_voter(const std::string& name, bool learner = false) {
-    const std::uint64_t id = picture.voters.size() + 1;
-    picture.voters.push_back({.id = id, .name = name, .learner = learner, .answers = true});
-    seat(name, learner ? "granted" : "taken", id);
-    return picture.voters.back();
+    const std::uint64_t id = cluster.voters.size() + 1;
+    cluster.voters.push_back({.id = id, .name = name, .learner = learner, .responding = true});
+    registration(name, learner ? RegistrationState::granted : RegistrationState::started, id);
+    return cluster.voters.back();
   }
-  void seat(const std::string& node, std::string state, std::uint64_t member = 0) {
+  void registration(const std::string& node, RegistrationState state, std::uint64_t member = 0) {
     VoterRegistration record;
-    record.state = std::move(state);
+    record.state = state;
     record.member = member_text(member);
-    picture.seats.push_back({.node = node, .record = record, .mod = ++mod});
+    cluster.registrations.push_back({.node = node, .record = record, .mod = ++mod});
   }
-  VoterStep step() const { return next_step(picture); }
+  VoterStep step() const { return next_step(cluster); }
 
-  VoterPicture picture;
+  ClusterState cluster;
   catalog::Revision mod = 0;
 };
 
-// Else the last machine of a cluster that shrinks would keep a vote that nobody gives any more.
-TEST_F(VoterPictureTest, OfTwoTheOneWhoseNodeIsGoneIsRemovedWhileItStillVotes) {
-  picture.nodes[1].gone = true;
+// Otherwise the last node of a shrinking cluster would depend on a voter that no longer runs.
+TEST_F(VoterStepTest, RemovesOneOfTwoVotersOnlyWhileBothRespond) {
+  cluster.nodes[1].gone = true;
   ASSERT_EQ(step().kind, Kind::remove);
-  EXPECT_EQ(step().member, picture.voters[1].id);
-  picture.voters[1].answers = false;
-  EXPECT_EQ(step().kind, Kind::none) << "the one that is left cannot decide it alone";
+  EXPECT_EQ(step().member, cluster.voters[1].id);
+  cluster.voters[1].responding = false;
+  EXPECT_EQ(step().kind, Kind::none) << "the remaining voter has no quorum alone";
 }
 
 // etcd refuses a second member at an address.
-TEST_F(VoterPictureTest, ADeadVoterGoesFirstWhereItsReplacementHasItsAddress) {
+TEST_F(VoterStepTest, DeadVoterIsRemovedFirstIfReplacementHasSameAddress) {
   Voter& dead = add_voter("c");
   dead.peer_url = "https://host:5380";
-  dead.answers = false;
-  picture.nodes[2].alive = false;
-  seat("d", "asked");
-  picture.seats.back().record.peer_url = dead.peer_url;
+  dead.responding = false;
+  cluster.nodes[2].alive = false;
+  registration("d", RegistrationState::requested);
+  cluster.registrations.back().record.peer_url = dead.peer_url;
   EXPECT_EQ(step().kind, Kind::none) << "it may come back";
-  picture.nodes[2].dead_long = true;
+  cluster.nodes[2].dead_too_long = true;
   ASSERT_EQ(step().kind, Kind::remove);
   EXPECT_EQ(step().member, dead.id);
-  picture.voters.pop_back();
+  cluster.voters.pop_back();
   EXPECT_EQ(step().kind, Kind::add);
 }
 
-// It would hold up every other change for ever.
-TEST_F(VoterPictureTest, ALearnerThatIsSilentForLongGoesAndAnotherMachineIsNext) {
+// Otherwise the learner would block all other changes forever.
+TEST_F(VoterStepTest, UnresponsiveLearnerIsRemovedAndAnotherNodeIsAdded) {
   Voter& learner = add_voter("c", true);
-  learner.answers = false;
-  seat("d", "asked");
+  learner.responding = false;
+  registration("d", RegistrationState::requested);
   EXPECT_EQ(step().kind, Kind::none);
-  learner.silent_long = true;
+  learner.unresponsive_too_long = true;
   ASSERT_EQ(step().kind, Kind::remove);
   EXPECT_EQ(step().member, learner.id);
-  picture.voters.pop_back();
+  cluster.voters.pop_back();
   EXPECT_EQ(step().kind, Kind::add);
   EXPECT_EQ(step().node, "d");
 }
 
-TEST_F(VoterPictureTest, WhoHasWaitedLongestForASeatIsNext) {
-  seat("c", "asked");
-  seat("d", "asked");
-  picture.seats[2].mod = ++mod;  // it asked anew
+TEST_F(VoterStepTest, LongestWaitingNodeIsAddedNext) {
+  registration("c", RegistrationState::requested);
+  registration("d", RegistrationState::requested);
+  cluster.registrations[2].mod = ++mod;  // Node c registers again.
   EXPECT_EQ(step().node, "d");
 }
 
-// etcd goes by the size of the file, which no removal and no compaction makes smaller.
-TEST_F(VoterPictureTest, WhatADatabaseDoesNotUseIsGivenBackByOneAfterTheOtherTheLeaderLast) {
-  for (auto& voter : picture.voters) {
+// etcd's quota applies to the file size, which neither deletions nor compaction reduce.
+TEST_F(VoterStepTest, DefragmentsOneVoterAtATimeWithLeaderLast) {
+  for (auto& voter : cluster.voters) {
     voter.db_size = 700;
     voter.db_in_use = 100;
   }
   ASSERT_EQ(step().kind, Kind::defragment);
-  EXPECT_EQ(step().member, picture.voters.back().id) << "not the leader";
-  picture.no_space = true;
-  picture.voters.back().db_size = 100;
+  EXPECT_EQ(step().member, cluster.voters.back().id) << "not the leader";
+  cluster.no_space = true;
+  cluster.voters.back().db_size = 100;
   ASSERT_EQ(step().kind, Kind::defragment);
-  EXPECT_EQ(step().member, picture.voters.front().id);
-  picture.voters.front().db_size = 100;
+  EXPECT_EQ(step().member, cluster.voters.front().id);
+  cluster.voters.front().db_size = 100;
   EXPECT_EQ(step().kind, Kind::disarm);
-  picture.no_space = false;
+  cluster.no_space = false;
   EXPECT_EQ(step().kind, Kind::none);
 }
 
-TEST_F(VoterPictureTest, NothingIsGivenBackWhileAVoterIsAwayOrTheSpaceIsInUse) {
-  for (auto& voter : picture.voters) {
+TEST_F(VoterStepTest, DoesNotDefragmentWhileVoterIsDownOrSpaceIsInUse) {
+  for (auto& voter : cluster.voters) {
     voter.db_size = 700;
     voter.db_in_use = 600;
   }
   EXPECT_EQ(step().kind, Kind::none);
-  for (auto& voter : picture.voters) voter.db_in_use = 100;
-  picture.voters.back().answers = false;
+  for (auto& voter : cluster.voters) voter.db_in_use = 100;
+  cluster.voters.back().responding = false;
   EXPECT_EQ(step().kind, Kind::none);
 }
 
-// The size of the file decides of pushes too: at four fifths of the quota they are refused.
-TEST_F(VoterPictureTest, AFileThatKeepsPushesOutIsMadeSmallerAsSoonAsThatLetsThemIn) {
+// Pushes are rejected once the file reaches four fifths of the quota.
+TEST_F(VoterStepTest, DefragmentsFileThatBlocksPushesIfThatUnblocksThem) {
   const auto all = [this](std::uint64_t size, std::uint64_t in_use) {
-    for (auto& voter : picture.voters) {
+    for (auto& voter : cluster.voters) {
       voter.db_size = size;
       voter.db_in_use = in_use;
     }
@@ -363,21 +367,21 @@ TEST_F(VoterPictureTest, AFileThatKeepsPushesOutIsMadeSmallerAsSoonAsThatLetsThe
   all(800, 710);
   EXPECT_EQ(step().kind, Kind::none) << "it would be full again at once";
   all(790, 500);
-  EXPECT_EQ(step().kind, Kind::none) << "nobody waits for it";
-  picture.no_space = true;
+  EXPECT_EQ(step().kind, Kind::none) << "pushes are not blocked";
+  cluster.no_space = true;
   all(690, 690);
   EXPECT_EQ(step().kind, Kind::disarm) << "there is space again";
   all(990, 900);
   EXPECT_EQ(step().kind, Kind::none);
 }
 
-TEST(VoterPlan, TwoMachinesRestAtTwoVotersAndAreCalledDegraded) {
+TEST(VoterPlan, TwoNodesStayAtTwoVotersAndAreReportedDegraded) {
   World world(1, 2, 3);
   world.settle();
   EXPECT_EQ(world.answering(), 2U);
-  EXPECT_EQ(next_step(world.picture()).kind, Kind::none);
-  EXPECT_FALSE(degraded(world.picture()).empty());
-  EXPECT_FALSE(may_stop(world.picture(), "n0"));
+  EXPECT_EQ(next_step(world.cluster()).kind, Kind::none);
+  EXPECT_FALSE(degraded(world.cluster()).empty());
+  EXPECT_FALSE(may_stop(world.cluster(), "n0"));
 }
 
 }  // namespace

@@ -26,10 +26,11 @@ namespace {
 
 constexpr std::size_t max_small_file = 64 * KiB;
 constexpr std::size_t log_tail_bytes = 2 * KiB;
-constexpr std::uint64_t panic_bytes = 64 * KiB;  // of its log: what it said last, and the stacks behind that
+constexpr std::uint64_t panic_bytes = 64 * KiB;  // Enough of the log to hold a panic message and its stack traces.
 constexpr int probe_writes = 50;
-constexpr int look_again_ms = 20;
-constexpr io::Duration early_end = std::chrono::milliseconds(300);  // an etcd that ends so soon did not start
+constexpr int process_poll_ms = 20;
+// An exit within this time is a failed start.
+constexpr io::Duration startup_watch_time = std::chrono::milliseconds(300);
 
 Result<std::string> read_small(io::Disk& disk, const std::string& path) {
   HANSA_TRY(auto file, disk.open(path, io::OpenMode::read));
@@ -40,7 +41,7 @@ Result<std::string> read_small(io::Disk& disk, const std::string& path) {
   return text;
 }
 
-// /proc files have no size; their content is small.
+// Files in /proc report no size, but their content is small.
 std::string read_proc(int pid, const char* name) {
   const std::string path = "/proc/" + std::to_string(pid) + "/" + name;
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
@@ -52,25 +53,25 @@ std::string read_proc(int pid, const char* name) {
   return text;
 }
 
-// State and start time (in ticks since boot) of a process; nullopt: there is none.
+// The state of a process and its start time in clock ticks since boot.
 struct ProcessStat {
   char state = '?';
   std::string started;
 };
 std::optional<ProcessStat> stat_of(int pid) {
   const std::string text = read_proc(pid, "stat");
-  const auto end = text.rfind(')');  // the name before it may hold anything
+  const auto end = text.rfind(')');  // The process name before it may contain any character.
   if (end == std::string::npos || end + 2 >= text.size()) return std::nullopt;
   ProcessStat out{.state = text[end + 2], .started = {}};
-  constexpr int started_field = 19;  // of those after the state
+  constexpr int started_field = 19;  // Counted from the state field.
   std::size_t at = end + 2;
   for (int i = 0; i < started_field; ++i) at = text.find(' ', at) + 1;
   out.started = text.substr(at, text.find(' ', at) - at);
   return out;
 }
 
-// Of a process's command line.
-std::set<std::string> words_of(int pid) {
+// Returns the arguments of a running process.
+std::set<std::string> command_line_of(int pid) {
   const std::string line = read_proc(pid, "cmdline");
   std::set<std::string> words;
   for (std::size_t from = 0; from < line.size();) {
@@ -81,14 +82,14 @@ std::set<std::string> words_of(int pid) {
   return words;
 }
 
-const std::string any_peer_address = "peer-skip-client-san-verification=true";
+const std::string skip_san_argument = "peer-skip-client-san-verification=true";
 constexpr std::string_view quota_argument = "quota-backend-bytes";
 
 void add(std::vector<std::string>& out, std::string_view name, const std::string& value) {
   out.push_back("--" + std::string(name) + "=" + value);
 }
 
-// Where it listens and what it tells the others of that.
+// Returns the arguments for the listen and advertise addresses.
 std::vector<std::string> address_arguments(const EtcdSettings& settings) {
   std::string listen = settings.listen.empty() ? settings.host : settings.listen;
   if (listen.contains(':') && !listen.starts_with('[')) listen = "[" + listen + "]";
@@ -101,13 +102,14 @@ std::vector<std::string> address_arguments(const EtcdSettings& settings) {
   return out;
 }
 
-// This process's environment without what would move etcd's connections to a proxy, or settings past its arguments.
+// Returns this process's environment without proxy variables and without ETCD_* variables, which would configure etcd
+// outside its command line.
 std::vector<char*> environment_of_etcd() {
   std::vector<char*> out;
   for (char** entry = environ; *entry != nullptr; ++entry) {
     std::string name(*entry, std::strcspn(*entry, "="));
     std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-    const bool needed = name == "etcd_unsupported_arch";  // some builds end without it
+    const bool needed = name == "etcd_unsupported_arch";  // Some builds exit without it.
     if (needed || (!name.starts_with("etcd_") && !name.ends_with("_proxy"))) out.push_back(*entry);
   }
   out.push_back(nullptr);
@@ -115,8 +117,8 @@ std::vector<char*> environment_of_etcd() {
 }
 
 // The pause of a blocking wait.
-void wait_a_little() {
-  ::poll(nullptr, 0, look_again_ms);
+void sleep_briefly() {
+  ::poll(nullptr, 0, process_poll_ms);
 }
 
 }  // namespace
@@ -141,8 +143,8 @@ Result<std::optional<EtcdMarker>> read_marker(io::Disk& disk, const std::string&
     if (!json.is_object() || !json.contains(name) || !json[name].is_string()) {
       return make_error(ErrorCode::corrupt, Subject::file,
                         path +
-                            " cannot be understood; it says whose etcd data this directory holds. Restore it, or move "
-                            "the directory away: this node then takes part anew");
+                            " cannot be parsed; it records the owner of the etcd data in this directory. Restore the "
+                            "file, or move the directory away so that this node joins etcd as a new member");
     }
     *out = json[name].get<std::string>();
   }
@@ -154,12 +156,12 @@ Result<void> write_marker(io::Disk& disk, const std::string& data_dir, const Etc
   return pki::replace_file(disk, data_dir + "/marker.json", json.dump(1) + "\n", io::OpenMode::create);
 }
 
-bool tells_of_forgotten_entries(std::string_view log) {
+bool log_shows_lost_entries(std::string_view log) {
   const auto at = log.rfind("panic: tocommit(");
   if (at == std::string_view::npos) return false;
   const std::string_view panic = log.substr(at);
   if (!panic.substr(0, panic.find('\n')).contains("is out of range [lastIndex(")) return false;
-  return !panic.contains("\n{");  // what an etcd that was started later says, be it of the same data or of others
+  return !panic.contains("\n{");  // A later JSON line comes from an etcd that was started after the panic.
 }
 
 std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart start, const std::string& members,
@@ -168,14 +170,14 @@ std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart 
   add(out, "name", settings.name);
   add(out, "data-dir", settings.data_dir + "/member");
   std::ranges::move(address_arguments(settings), std::back_inserter(out));
-  if (start == EtcdStart::founding || start == EtcdStart::joining) {
+  if (start == EtcdStart::bootstrap || start == EtcdStart::join) {
     add(out, "initial-cluster", members);
   }
-  // Also with data: should they turn out to be none, etcd must not found a cluster of its own on them (H3).
-  if (start != EtcdStart::force_alone) {
-    add(out, "initial-cluster-state", start == EtcdStart::founding ? "new" : "existing");
+  // Pass this on a restart too. If the data turns out to be empty, etcd must not bootstrap a cluster of its own (H3).
+  if (start != EtcdStart::force_new_cluster) {
+    add(out, "initial-cluster-state", start == EtcdStart::bootstrap ? "new" : "existing");
   }
-  if (start == EtcdStart::force_alone) out.emplace_back("--force-new-cluster");
+  if (start == EtcdStart::force_new_cluster) out.emplace_back("--force-new-cluster");
   for (const std::string prefix : {"", "peer-"}) {
     add(out, prefix + "cert-file", settings.certificate);
     add(out, prefix + "key-file", settings.key);
@@ -187,22 +189,22 @@ std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart 
   add(out, "auto-compaction-retention", "24h");
   add(out, "heartbeat-interval", "100");
   add(out, "election-timeout", "1000");
-  // The default from 3.5 on. Without it a voter that comes back behind the others unseats their leader, and spoils one
-  // election after the other by terms that it cannot win (Ongaro's thesis, 9.6).
+  // This is the default from etcd 3.5 on. Without it, a lagging voter that returns deposes the leader and disrupts
+  // elections with terms that it cannot win (Ongaro's thesis, section 9.6).
   add(out, "pre-vote", "true");
-  // Else etcd compares where a peer comes from with the addresses of its certificate, and refuses those behind
-  // services, load balancers and other translations of addresses. The cluster's own authority says who they are.
-  constexpr unsigned features_by_gate = 6;  // from 3.6 on
-  out.push_back((minor >= features_by_gate ? "--" : "--experimental-") + any_peer_address);
-  if (minor >= features_by_gate) {
-    add(out, "feature-gates", "InitialCorruptCheck=true");
+  // Otherwise etcd compares a peer's source address with its certificate and rejects peers behind services, load
+  // balancers or NAT. The cluster's own CA authenticates the peers.
+  constexpr unsigned first_minor_with_feature_flags = 6;
+  out.push_back((minor >= first_minor_with_feature_flags ? "--" : "--experimental-") + skip_san_argument);
+  if (minor >= first_minor_with_feature_flags) {
+    add(out, "feature-gates", "InitialCorruptCheck=true");  // Stored name.
     add(out, "corrupt-check-time", "1h");
   } else {
     out.emplace_back("--experimental-initial-corrupt-check=true");
     add(out, "experimental-corrupt-check-time", "1h");
   }
-  constexpr unsigned logger_is_zap = 5;
-  if (minor < logger_is_zap) add(out, "logger", "zap");
+  constexpr unsigned first_minor_with_zap_default = 5;
+  if (minor < first_minor_with_zap_default) add(out, "logger", "zap");
   add(out, "log-outputs", "stderr");
   return out;
 }
@@ -233,8 +235,7 @@ Result<std::string> EtcdProcess::version() {
   if (at == std::string::npos) {
     return make_error(ErrorCode::not_found, Subject::config,
                       settings_.binary +
-                          " is not an etcd program that runs here; install etcd-server, or name the "
-                          "program in cluster.metadata.managed.binary");
+                          " is not a working etcd binary; install etcd-server, or set cluster.metadata.managed.binary");
   }
   const auto from = at + start.size();
   return text.substr(from, text.find('\n', from) - from);
@@ -246,25 +247,25 @@ std::optional<int> EtcdProcess::running() {
   int pid = 0;
   const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), pid);
   if (error != std::errc{} || pid <= 1 || end == text->data() + text->size()) return std::nullopt;
-  static_cast<void>(::waitpid(pid, nullptr, WNOHANG));  // a child of ours that ended
+  static_cast<void>(::waitpid(pid, nullptr, WNOHANG));  // Reap the process if it is an exited child of ours.
   const std::string started(end + 1, text->data() + text->size());
   const auto stat = stat_of(pid);
   if (!stat || stat->state == 'Z' || !started.starts_with(stat->started + "\n")) return std::nullopt;
-  // A copy of the directory names the etcd of the one that it was copied from.
-  // One that was started a moment ago has no words yet: the new image's arguments come after the old one is gone.
-  const auto words = words_of(pid);
+  // The pid file in a copied directory refers to the etcd of the original, so check the data directory. A process that
+  // has just been started may have no command line yet, because exec is still in progress.
+  const auto words = command_line_of(pid);
   if (!words.empty() && !words.contains("--data-dir=" + path("member"))) return std::nullopt;
   return pid;
 }
 
-bool EtcdProcess::runs_as_set() {
+bool EtcdProcess::matches_settings() {
   const auto pid = running();
   if (!pid) return false;
-  const auto words = words_of(*pid);
+  const auto words = command_line_of(*pid);
   auto wanted = address_arguments(settings_);
   add(wanted, quota_argument, std::to_string(settings_.quota));
   const bool any_address =
-      words.contains("--" + any_peer_address) || words.contains("--experimental-" + any_peer_address);
+      words.contains("--" + skip_san_argument) || words.contains("--experimental-" + skip_san_argument);
   return any_address && std::ranges::all_of(wanted, [&words](const auto& word) { return words.contains(word); });
 }
 
@@ -276,7 +277,7 @@ Result<bool> EtcdProcess::has_data() {
 }
 
 Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
-  if (running()) return make_error(ErrorCode::exists, "etcd runs already in " + settings_.data_dir);
+  if (running()) return make_error(ErrorCode::exists, "etcd is already running in " + settings_.data_dir);
   HANSA_CHECK(disk_.make_directories(settings_.data_dir));
   HANSA_TRY(const std::string known, version());
   constexpr std::string_view three = "3.";
@@ -284,8 +285,9 @@ Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
   if (known.starts_with(three)) std::from_chars(known.data() + three.size(), known.data() + known.size(), minor);
   auto arguments = etcd_arguments(settings_, start, members, minor);
   const auto log = disk_.info(path("etcd.log"));
-  // What cannot be put aside goes on; a log keeps no etcd from starting.
-  if (log && log->size > long_log) static_cast<void>(disk_.rename(path("etcd.log"), path("etcd.log.1")).has_value());
+  // A failure to rotate the log must not prevent etcd from starting.
+  if (log && log->size > rotate_log_size)
+    static_cast<void>(disk_.rename(path("etcd.log"), path("etcd.log.1")).has_value());
   std::vector<char*> words;
   for (auto& word : arguments) words.push_back(word.data());
   words.push_back(nullptr);
@@ -295,7 +297,7 @@ Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
   ::posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, path("etcd.log").c_str(), O_WRONLY | O_CREAT | O_APPEND,
                                      0640);
   ::posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO);
-  // etcd outlives this process: a lock or a pipe of whoever started us must not stay open with it.
+  // etcd outlives this process, so it must not inherit locks or pipes from the process that launched Hansa.
   ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
   posix_spawnattr_t attributes;
   ::posix_spawnattr_init(&attributes);
@@ -312,38 +314,38 @@ Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
   if (error != 0) return errno_error(error, settings_.binary);
   const auto stat = stat_of(pid);
   const std::string text = std::to_string(pid) + " " + (stat ? stat->started : "?") + "\n";
-  // An etcd that running() does not know would be nobody's, and its ports stay taken.
-  if (auto kept = pki::replace_file(disk_, path("etcd.pid"), text, io::OpenMode::create); !kept) {
+  // Without the pid file, running() could not find this etcd, and it would hold its ports forever.
+  if (auto saved = pki::replace_file(disk_, path("etcd.pid"), text, io::OpenMode::create); !saved) {
     ::kill(pid, SIGKILL);
     ::waitpid(pid, nullptr, 0);
-    return std::move(kept).error().with_context("etcd was started and stopped again, for its process id was not kept");
+    return std::move(saved).error().with_context("stopped etcd again because its process id could not be saved");
   }
   const io::MonotonicTime began = clock_.monotonic();
-  while (clock_.monotonic() - began < early_end) {
+  while (clock_.monotonic() - began < startup_watch_time) {
     if (!running()) {
-      return make_error(ErrorCode::unavailable, "etcd ended as soon as it was started; its log (" + path("etcd.log") +
+      return make_error(ErrorCode::unavailable, "etcd exited immediately after starting; its log (" + path("etcd.log") +
                                                     ") ends with:\n" + log_tail());
     }
-    wait_a_little();
+    sleep_briefly();
   }
   return {};
 }
 
-Result<void> EtcdProcess::stop(io::Duration patience) {
+Result<void> EtcdProcess::stop(io::Duration timeout) {
   const auto pid = running();
   if (!pid) return {};
   if (::kill(*pid, SIGTERM) != 0) return errno_error(errno, "stopping etcd");
   const io::MonotonicTime began = clock_.monotonic();
   while (running()) {
-    if (clock_.monotonic() - began > patience && ::kill(*pid, SIGKILL) != 0) return errno_error(errno, "stopping etcd");
-    wait_a_little();
+    if (clock_.monotonic() - began > timeout && ::kill(*pid, SIGKILL) != 0) return errno_error(errno, "stopping etcd");
+    sleep_briefly();
   }
   return {};
 }
 
 namespace {
 
-constexpr std::uint64_t room_beside_copy = 256 * MiB;  // etcd takes 64 at once for its log
+constexpr std::uint64_t copy_headroom = 256 * MiB;  // etcd preallocates 64 MiB for its write-ahead log.
 
 Result<std::uint64_t> size_of_directory(io::Disk& disk, const std::string& directory) {
   std::uint64_t size = 0;
@@ -386,47 +388,46 @@ Result<void> copy_directory(io::Disk& disk, const std::string& from, const std::
 
 }  // namespace
 
-Result<std::string> EtcdProcess::keep_copy() {
+Result<std::string> EtcdProcess::copy_data() {
   HANSA_TRY(const std::uint64_t size, size_of_directory(disk_, path("member")));
   HANSA_TRY(const auto space, disk_.space(settings_.data_dir));
-  if (space.available < size + room_beside_copy) {
-    return make_error(ErrorCode::out_of_space, "there is no room for a copy of etcd's data (" +
-                                                   std::to_string((size + room_beside_copy) / MiB) + " MiB) in " +
-                                                   settings_.data_dir + "; make room and try again");
+  if (space.available < size + copy_headroom) {
+    return make_error(ErrorCode::out_of_space, "not enough free space for a copy of etcd's data (" +
+                                                   std::to_string((size + copy_headroom) / MiB) + " MiB) in " +
+                                                   settings_.data_dir + "; free some space and try again");
   }
   for (unsigned i = 1;; ++i) {
     const std::string copy = path("member.copy-") + std::to_string(i);
     if (disk_.info(copy) || disk_.info(copy + ".part")) continue;
     auto copied = copy_directory(disk_, path("member"), copy + ".part");
-    if (!copied)
-      return std::move(copied).error().with_context("etcd's data cannot be copied; remove " + copy + ".part");
+    if (!copied) return std::move(copied).error().with_context("failed to copy etcd's data; remove " + copy + ".part");
     HANSA_CHECK(disk_.rename(copy + ".part", copy));
     HANSA_CHECK(disk_.sync_directory(settings_.data_dir));
     return copy;
   }
 }
 
-Result<void> EtcdProcess::put_data_aside() {
-  if (running()) return make_error(ErrorCode::conflict, "etcd runs in " + settings_.data_dir);
+Result<void> EtcdProcess::archive_data() {
+  if (running()) return make_error(ErrorCode::conflict, "etcd is still running in " + settings_.data_dir);
   HANSA_TRY(const bool data, has_data());
   if (!data) return {};
   for (unsigned i = 1;; ++i) {
-    const std::string aside = path("member.old-") + std::to_string(i);
-    if (disk_.info(aside)) continue;
-    // What it says is of that data: were it left beside those that come next, it would be believed of them.
-    auto log = disk_.rename(path("etcd.log"), aside + ".log");
+    const std::string archive = path("member.old-") + std::to_string(i);
+    if (disk_.info(archive)) continue;
+    // Move the log with the data. Otherwise a panic in it would be attributed to the next data.
+    auto log = disk_.rename(path("etcd.log"), archive + ".log");
     if (!log && log.error().code != ErrorCode::not_found) return log;
-    HANSA_CHECK(disk_.rename(path("member"), aside));
+    HANSA_CHECK(disk_.rename(path("member"), archive));
     return disk_.sync_directory(settings_.data_dir);
   }
 }
 
-// etcd appends: it goes on at the new end.
+// etcd opens the log in append mode, so it continues at the new end.
 void EtcdProcess::bound_log() {
   const auto log = disk_.info(path("etcd.log"));
   if (!log || log->size <= max_log) return;
   const auto file = disk_.open(path("etcd.log"), io::OpenMode::write);
-  if (file) static_cast<void>((*file)->truncate(0).has_value());  // or at the next look
+  if (file) static_cast<void>((*file)->truncate(0).has_value());  // On failure, the next call tries again.
 }
 
 std::string EtcdProcess::end_of_log(std::uint64_t bytes) {
@@ -445,8 +446,8 @@ std::string EtcdProcess::log_tail() {
   return end_of_log(log_tail_bytes);
 }
 
-bool EtcdProcess::forgot_entries() {
-  return !running() && tells_of_forgotten_entries(end_of_log(panic_bytes));
+bool EtcdProcess::lost_raft_entries() {
+  return !running() && log_shows_lost_entries(end_of_log(panic_bytes));
 }
 
 Result<io::Duration> EtcdProcess::probe_disk() {
@@ -464,7 +465,7 @@ Result<io::Duration> EtcdProcess::probe_disk() {
   file.reset();
   HANSA_CHECK(disk_.remove(name));
   std::ranges::sort(times);
-  return times.back();  // of fifty: the 98th percentile and above
+  return times.back();  // The maximum of 50 samples approximates the 99th percentile.
 }
 
 }  // namespace hansa::managed_etcd

@@ -1,14 +1,14 @@
-// EtcdProcess: the etcd that Hansa runs beside itself on one machine, as files and a process.
+// EtcdProcess manages the process and the files of the etcd that Hansa runs on this machine.
 //
-//   <data_dir>/member/     etcd's own data (etcd makes it)
-//   <data_dir>/marker.json whose data that is: etcd's member id, this disk's nonce, the cluster's nonce (H3)
-//   <data_dir>/etcd.pid    process id and start time of the etcd that was started last
-//   <data_dir>/etcd.log    what it prints, and etcd.log.1 what it printed before; neither grows beyond max_log
+//   <data_dir>/member/      etcd's own data directory
+//   <data_dir>/marker.json  the owner of that data: etcd member id, disk nonce and cluster nonce (H3)
+//   <data_dir>/etcd.pid     the process id and start time of the most recently started etcd
+//   <data_dir>/etcd.log     etcd's output, rotated to etcd.log.1; each is limited to `max_log` bytes
 //
-// etcd is started in a session of its own and outlives Hansa: a restart of Hansa is none of etcd, and adopts it. It
-// listens on ports of its own, never on 2379 and 2380 by default, so an etcd of the system is not disturbed.
+// etcd runs in its own session and outlives Hansa. A restarted Hansa adopts the running etcd. The default ports are not
+// 2379 and 2380, so a system-wide etcd is not disturbed.
 //
-// Calls block (files, signals, waits): use them from a pool. One user at a time.
+// Thread safety: all calls block, so make them on a pool thread, one at a time.
 #pragma once
 
 #include <cstdint>
@@ -24,83 +24,88 @@
 
 namespace hansa::managed_etcd {
 
-inline constexpr std::uint64_t long_log = 16 * MiB;  // of etcd.log: a start leaves a longer one behind as etcd.log.1
-inline constexpr std::uint64_t max_log = 32 * MiB;   // while etcd runs
+inline constexpr std::uint64_t rotate_log_size = 16 * MiB;  // start() rotates a log that is larger than this.
+inline constexpr std::uint64_t max_log = 32 * MiB;          // bound_log() truncates a log that is larger than this.
 
 struct EtcdSettings {
   std::string binary = "/usr/bin/etcd";
-  std::string data_dir;  // absolute
-  std::string name;      // of the member: the node's id
-  std::string host;      // where the other members reach this machine, by name
-  std::string listen;    // address to listen on; empty: host
+  std::string data_dir;  // An absolute path.
+  std::string name;      // The etcd member name, which is the node id.
+  std::string host;      // The host name at which other members reach this machine.
+  std::string listen;    // The address to listen on; empty means `host`.
   std::uint16_t client_port = 5379;
   std::uint16_t peer_port = 5380;
-  std::string ca;  // PEM files
+  std::string ca;  // This and the next two fields are paths of PEM files.
   std::string certificate;
   std::string key;
-  std::uint64_t quota = 2ULL * 1024 * 1024 * 1024;  // bytes
+  std::uint64_t quota = 2ULL * 1024 * 1024 * 1024;  // The size limit of the database in bytes.
 };
-std::string client_url(const EtcdSettings& settings);  // https://host:port
+std::string client_url(const EtcdSettings& settings);  // Return URLs of the form https://host:port.
 std::string peer_url(const EtcdSettings& settings);
 
+// The content of marker.json, which records whose data the directory holds.
 struct EtcdMarker {
-  std::string member;   // etcd's member id, hexadecimal; empty: not known yet (founding)
-  std::string disk;     // nonce of the disk that the data was made on
-  std::string cluster;  // nonce of the cluster
+  std::string member;   // etcd's member id in hexadecimal; empty during bootstrap, when it is not known yet.
+  std::string disk;     // The nonce of the disk on which the data was created.
+  std::string cluster;  // The nonce of the cluster.
   bool operator==(const EtcdMarker&) const = default;
 };
-// nullopt: none. corrupt(file): it cannot be understood.
+// Returns std::nullopt if there is no marker. Fails with ErrorCode::corrupt if it cannot be parsed.
 Result<std::optional<EtcdMarker>> read_marker(io::Disk& disk, const std::string& data_dir);
 Result<void> write_marker(io::Disk& disk, const std::string& data_dir, const EtcdMarker& marker);
 
 enum class EtcdStart : std::uint8_t {
-  founding,     // the first voter of a new cluster
-  joining,      // as a member that was added just now: its data begins empty
-  again,        // with the data that is there
-  force_alone,  // with the data that is there, as the only member of a new cluster (recover)
+  bootstrap,          // Start as the first voter of a new cluster.
+  join,               // Start without data, as a member that has just been added.
+  restart,            // Start with the existing data.
+  force_new_cluster,  // Start with the existing data, as the only member of a new cluster (used by recover()).
 };
 
-// Pure: the command line. `members`: "name=url,..." for founding and joining. `minor`: of etcd 3.x, for its flags.
+// Returns etcd's command line. `members` has the form "name=url,..." and is used for bootstrap and join. `minor` is the
+// minor version of etcd 3.x, which determines the flag names.
 std::vector<std::string> etcd_arguments(const EtcdSettings& settings, EtcdStart start, const std::string& members,
                                         unsigned minor);
 
-// Pure: whether the end of etcd's log says what EtcdProcess::forgot_entries() tells. The leader of its group speaks of
-// commits that its own log does not reach; etcd panics then (3.4 to 3.6), and that is the last that it says: a later
-// line of a log entry is of an etcd that was started since.
-bool tells_of_forgotten_entries(std::string_view log);
+// Returns true if `log` ends with the panic that etcd 3.4 to 3.6 raises when the leader reports a commit index beyond
+// the member's own Raft log. A panic that is followed by further log entries came from an earlier etcd process and is
+// ignored.
+bool log_shows_lost_entries(std::string_view log);
 
 class EtcdProcess {
  public:
   EtcdProcess(io::Disk& disk, io::Clock& clock, EtcdSettings settings);
 
   const EtcdSettings& settings() const { return settings_; }
-  // "3.4.23". not_found with advice: there is no such program.
+  // Returns the version, such as "3.4.23". Fails with ErrorCode::not_found if the binary is not a working etcd.
   Result<std::string> version();
-  // The process id of our etcd, if it runs; never another's that got its number.
+  // Returns the process id of this directory's etcd if it is running. A reused process id is not mistaken for it.
   std::optional<int> running();
-  // Whether that one has the addresses and the quota that the settings say: it outlives a change of them.
-  bool runs_as_set();
-  // Whether etcd has a log here. What it makes before it has found its cluster is no data: it has not taken part.
+  // Returns true if the running etcd has the configured addresses and quota. It may predate a configuration change.
+  bool matches_settings();
+  // Returns true if etcd has a write-ahead log. Files that etcd creates before it has contacted its cluster do not
+  // count.
   Result<bool> has_data();
-  // Ask forgot_entries() before: the log may be put aside. exists: it runs already. unavailable: it ended at once, with
-  // the end of its log. An error of the disk: its process id could not be kept. After an error none runs that was
-  // started here.
+  // Starts etcd. This may rotate the log, so call lost_raft_entries() first. Fails with ErrorCode::exists if etcd is
+  // already running, with ErrorCode::unavailable and the end of the log if it exits at once, and with a disk error if
+  // its process id cannot be saved. A failed call leaves no new process running.
   Result<void> start(EtcdStart start, const std::string& members);
-  // SIGTERM, and SIGKILL after `patience`.
-  Result<void> stop(io::Duration patience);
-  // Whether it ended because another voter knew more of what it had acknowledged than its data do: they were set back
-  // to a copy of themselves, and must not vote (H3).
-  bool forgot_entries();
-  // Moves all data away (a voter that begins anew): <data_dir>/member.old-<n>, with its log. Never while it runs.
-  Result<void> put_data_aside();
-  // Copies the data into a new directory beside them, whose path it returns. out_of_space: nothing was written. REQUIRES:
-  // it does not run.
-  Result<std::string> keep_copy();
-  // Empties a log that has become longer than max_log. Only while etcd runs: its end tells why etcd ended.
+  // Sends SIGTERM, sends SIGKILL after `timeout`, and waits for etcd to exit.
+  Result<void> stop(io::Duration timeout);
+  // Returns true if etcd exited because its data lacks Raft entries that it had acknowledged. The data was then
+  // restored from an older copy and must not be used to vote (H3).
+  bool lost_raft_entries();
+  // Moves the data and the log to <data_dir>/member.old-<n>, so that the node can join as a new member. Fails with
+  // ErrorCode::conflict if etcd is running.
+  Result<void> archive_data();
+  // Copies the data to a new sibling directory and returns its path. etcd must not be running. Fails with
+  // ErrorCode::out_of_space, before writing anything, if the copy would not fit.
+  Result<std::string> copy_data();
+  // Truncates the log if it is larger than `max_log`. Call it only while etcd is running, because the log of an exited
+  // etcd shows why it exited.
   void bound_log();
-  // The last lines of its log.
+  // Returns the last lines of the log.
   std::string log_tail();
-  // The 99th percentile of a small write with fsync in the data directory.
+  // Returns the latency of the slowest of 50 small writes with fsync in the data directory.
   Result<io::Duration> probe_disk();
 
  private:

@@ -21,27 +21,27 @@ const std::string panic =
     "panic: tocommit(3484) is out of range [lastIndex(3409)]. Was the raft log corrupted, truncated, or lost?\n"
     "\ngoroutine 63 [running]:\ngo.etcd.io/etcd/raft.(*node).run(0xc0001)\n";
 
-// As etcd 3.4.23 and 3.6.9 say it.
-TEST(EtcdLog, TellsOfEntriesThatAVoterAcknowledgedAndHasNoMore) {
+// The text is that of etcd 3.4.23 and 3.6.9.
+TEST(EtcdLog, DetectsLossOfAcknowledgedRaftEntries) {
   const std::string line = R"({"level":"panic","msg":"tocommit(3484) is out of range [lastIndex(3409)]."})";
-  EXPECT_TRUE(tells_of_forgotten_entries(line + "\n" + panic));
-  EXPECT_FALSE(tells_of_forgotten_entries(""));
-  EXPECT_FALSE(tells_of_forgotten_entries(R"({"level":"fatal","msg":"no space left on device"})"));
-  EXPECT_FALSE(tells_of_forgotten_entries("panic: slice bounds out of range [lastIndex(1)]"));
-  EXPECT_FALSE(tells_of_forgotten_entries("panic: tocommit(3484)\nis out of range [lastIndex(3409)]"));
+  EXPECT_TRUE(log_shows_lost_entries(line + "\n" + panic));
+  EXPECT_FALSE(log_shows_lost_entries(""));
+  EXPECT_FALSE(log_shows_lost_entries(R"({"level":"fatal","msg":"no space left on device"})"));
+  EXPECT_FALSE(log_shows_lost_entries("panic: slice bounds out of range [lastIndex(1)]"));
+  EXPECT_FALSE(log_shows_lost_entries("panic: tocommit(3484)\nis out of range [lastIndex(3409)]"));
 }
 
-// A later one ended for another reason, or by a kill.
-TEST(EtcdLog, OfAnEarlierEtcdThanTheLastSaysNothing) {
-  EXPECT_FALSE(tells_of_forgotten_entries(panic + R"({"level":"info","msg":"started"})" + "\n"));
-  EXPECT_TRUE(tells_of_forgotten_entries(panic + R"({"level":"info","msg":"started"})" + "\n" + panic));
+// The later process exited for another reason or was killed.
+TEST(EtcdLog, IgnoresPanicOfEarlierProcess) {
+  EXPECT_FALSE(log_shows_lost_entries(panic + R"({"level":"info","msg":"started"})" + "\n"));
+  EXPECT_TRUE(log_shows_lost_entries(panic + R"({"level":"info","msg":"started"})" + "\n" + panic));
 }
 
-// A disk on which some paths cannot be written.
-class PickyDisk final : public io::Disk {
+// A disk on which renames to a chosen path fail.
+class RenameFailingDisk final : public io::Disk {
  public:
-  explicit PickyDisk(io::Disk& below) : below_(below) {}
-  std::string refused_target;  // renames to it fail; empty: none
+  explicit RenameFailingDisk(io::Disk& below) : below_(below) {}
+  std::string refused_target;  // Renames to a path with this suffix fail. Empty means that none fail.
 
   Result<std::unique_ptr<io::File>> open(const std::string& path, io::OpenMode mode) override {
     return below_.open(path, mode);
@@ -63,12 +63,12 @@ class PickyDisk final : public io::Disk {
   io::Disk& below_;
 };
 
-// With a program in etcd's place that says its version and then sleeps.
+// Replaces etcd with a script that prints a version and otherwise sleeps.
 class EtcdProcessTest : public ::testing::Test {
  protected:
   EtcdProcessTest() {
     std::ofstream(directory_ + "/etcd") << "#!/bin/sh\n[ \"$1\" = --version ] && echo 'etcd Version: 3.4.23' && exit\n"
-                                        "exec sleep 60\n";
+                                           "exec sleep 60\n";
     ::chmod((directory_ + "/etcd").c_str(), 0700);
     EtcdSettings settings;
     settings.binary = directory_ + "/etcd";
@@ -87,27 +87,28 @@ class EtcdProcessTest : public ::testing::Test {
 
   sim::RealHarness harness_;
   const std::string directory_ = harness_.directory();
-  PickyDisk disk_{harness_.disk()};
+  RenameFailingDisk disk_{harness_.disk()};
   std::optional<EtcdProcess> etcd_;
 };
 
-TEST_F(EtcdProcessTest, OneWhoseProcessIdCannotBeKeptIsStoppedAgain) {
+TEST_F(EtcdProcessTest, StopsEtcdIfProcessIdCannotBeSaved) {
   disk_.refused_target = "etcd.pid";
-  const auto started = etcd_->start(EtcdStart::founding, "n1=https://localhost:5380");
+  const auto started = etcd_->start(EtcdStart::bootstrap, "n1=https://localhost:5380");
   ASSERT_FALSE(started);
   EXPECT_EQ(started.error().code, ErrorCode::out_of_space);
-  EXPECT_NE(started.error().message.find("its process id was not kept"), std::string::npos) << started.error().message;
+  EXPECT_NE(started.error().message.find("its process id could not be saved"), std::string::npos)
+      << started.error().message;
   EXPECT_EQ(::waitpid(-1, nullptr, WNOHANG), -1) << "a child is left";
   EXPECT_EQ(errno, ECHILD);
 }
 
-// It outlives this process, and whoever waits for the end of a pipe or for a lock would wait for etcd.
-TEST_F(EtcdProcessTest, WhatTheLauncherOfTheServerLeftOpenIsNotHandedOn) {
+// etcd outlives this process, so an inherited pipe or lock would stay open until etcd exits.
+TEST_F(EtcdProcessTest, EtcdDoesNotInheritFileDescriptors) {
   std::ofstream(directory_ + "/etcd") << "#!/bin/sh\n[ \"$1\" = --version ] && echo 'etcd Version: 3.4.23' && exit\n"
-                                      "while :; do sleep 0.1; done\n";
+                                         "while :; do sleep 0.1; done\n";
   std::array<int, 2> ends{};
   ASSERT_EQ(::pipe2(ends.data(), O_NONBLOCK), 0);
-  const auto started = etcd_->start(EtcdStart::founding, "n1=https://localhost:5380");
+  const auto started = etcd_->start(EtcdStart::bootstrap, "n1=https://localhost:5380");
   ASSERT_TRUE(started) << started.error().message;
   ::close(ends[1]);
   char byte = 0;
@@ -116,9 +117,9 @@ TEST_F(EtcdProcessTest, WhatTheLauncherOfTheServerLeftOpenIsNotHandedOn) {
   EXPECT_TRUE(etcd_->stop(std::chrono::seconds(5)));
 }
 
-// etcd makes them before it asks the others: one whose first start broke off there has not taken part. Started on them
-// as on data, it would found a cluster of its own.
-TEST_F(EtcdProcessTest, WhatABrokenOffFirstStartLeftIsNoData) {
+// etcd creates these files before it contacts the other members. If they were treated as data after an interrupted
+// first start, etcd would bootstrap a cluster of its own.
+TEST_F(EtcdProcessTest, LeftoversOfInterruptedFirstStartAreNotData) {
   EXPECT_FALSE(etcd_->has_data().value());
   write("member/member/snap/db", "db");
   EXPECT_FALSE(etcd_->has_data().value());
@@ -126,48 +127,48 @@ TEST_F(EtcdProcessTest, WhatABrokenOffFirstStartLeftIsNoData) {
   EXPECT_TRUE(etcd_->has_data().value());
 }
 
-TEST(EtcdArguments, OnlyAFounderMayFoundACluster) {
+TEST(EtcdArguments, OnlyBootstrapCreatesNewCluster) {
   const auto state_of = [](EtcdStart start) {
     const auto words = etcd_arguments({}, start, "n1=https://a:1", 4);
     const auto found =
         std::ranges::find_if(words, [](const auto& word) { return word.starts_with("--initial-cluster-state="); });
     return found == words.end() ? std::string() : found->substr(found->find('=') + 1);
   };
-  EXPECT_EQ(state_of(EtcdStart::founding), "new");
-  EXPECT_EQ(state_of(EtcdStart::joining), "existing");
-  EXPECT_EQ(state_of(EtcdStart::again), "existing");
+  EXPECT_EQ(state_of(EtcdStart::bootstrap), "new");
+  EXPECT_EQ(state_of(EtcdStart::join), "existing");
+  EXPECT_EQ(state_of(EtcdStart::restart), "existing");
 }
 
-TEST(EtcdArguments, AVoterAsksWhetherItCouldWinBeforeItCallsAnElection) {
-  const auto words = etcd_arguments({}, EtcdStart::again, "n1=https://a:1", 4);
+TEST(EtcdArguments, PreVoteIsEnabled) {
+  const auto words = etcd_arguments({}, EtcdStart::restart, "n1=https://a:1", 4);
   EXPECT_NE(std::ranges::find(words, "--pre-vote=true"), words.end());
 }
 
-// Were it left beside the data that come next, it would be believed of them.
-TEST_F(EtcdProcessTest, DataAreNotPutAsideWithoutTheLogThatTellsOfThem) {
+// Otherwise a panic in the log would be attributed to the next data.
+TEST_F(EtcdProcessTest, DataIsArchivedOnlyTogetherWithItsLog) {
   write("member/member/wal", "wal");
   write("etcd.log", panic);
-  EXPECT_TRUE(etcd_->forgot_entries());
+  EXPECT_TRUE(etcd_->lost_raft_entries());
   disk_.refused_target = ".log";
-  EXPECT_FALSE(etcd_->put_data_aside());
+  EXPECT_FALSE(etcd_->archive_data());
   EXPECT_EQ(read("member/member/wal"), "wal");
-  EXPECT_TRUE(etcd_->forgot_entries());
+  EXPECT_TRUE(etcd_->lost_raft_entries());
   disk_.refused_target.clear();
-  EXPECT_TRUE(etcd_->put_data_aside());
+  EXPECT_TRUE(etcd_->archive_data());
   EXPECT_EQ(read("member.old-1/member/wal"), "wal");
   EXPECT_EQ(read("member.old-1.log"), panic);
-  EXPECT_FALSE(etcd_->forgot_entries());
+  EXPECT_FALSE(etcd_->lost_raft_entries());
   EXPECT_FALSE(etcd_->has_data().value());
 }
 
-// It lies on the disk of the blobs, and an etcd that cannot reach the others says so many times a second.
-TEST_F(EtcdProcessTest, ItsLogDoesNotGrowWithoutLimit) {
-  std::ofstream(directory_ + "/etcd") << "#!/bin/sh\necho 'etcd Version: 3.4.23'\n";  // and ends
-  write("etcd.log", std::string(long_log, 'x'));
-  EXPECT_FALSE(etcd_->start(EtcdStart::again, {}));
-  EXPECT_EQ(read("etcd.log").size(), long_log + 21);
-  EXPECT_FALSE(etcd_->start(EtcdStart::again, {}));
-  EXPECT_EQ(read("etcd.log.1").size(), long_log + 21);
+// The log shares a disk with the blobs, and an etcd that cannot reach its peers logs many lines per second.
+TEST_F(EtcdProcessTest, LogSizeIsBounded) {
+  std::ofstream(directory_ + "/etcd") << "#!/bin/sh\necho 'etcd Version: 3.4.23'\n";  // Exits at once.
+  write("etcd.log", std::string(rotate_log_size, 'x'));
+  EXPECT_FALSE(etcd_->start(EtcdStart::restart, {}));
+  EXPECT_EQ(read("etcd.log").size(), rotate_log_size + 21);
+  EXPECT_FALSE(etcd_->start(EtcdStart::restart, {}));
+  EXPECT_EQ(read("etcd.log.1").size(), rotate_log_size + 21);
   EXPECT_EQ(read("etcd.log"), "etcd Version: 3.4.23\n");
   etcd_->bound_log();
   EXPECT_EQ(read("etcd.log"), "etcd Version: 3.4.23\n");

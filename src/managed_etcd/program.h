@@ -1,4 +1,4 @@
-// Runs a small tool of etcd (snapshot restore) to its end. Blocks.
+// Runs etcd's command-line tools, for example to restore a snapshot.
 #pragma once
 
 #include <string>
@@ -8,7 +8,8 @@
 
 namespace hansa::managed_etcd {
 
-// not_found: no such program. io: it failed; the message ends with what it printed (bounded).
-Result<void> run_program(std::vector<std::string> words);
+// Runs a program and blocks until it exits. Fails with ErrorCode::not_found if the program does not exist, and with
+// ErrorCode::io and the end of its output if it exits with an error.
+Result<void> run_program(std::vector<std::string> command);
 
 }  // namespace hansa::managed_etcd

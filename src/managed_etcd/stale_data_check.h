@@ -1,12 +1,17 @@
-// Fence: whether this machine's etcd may start on the data that lies there (H3, H4).
+// The stale-data check decides whether this machine's etcd may start with its existing data (H3, H4).
 //
-// A directory that was restored from an old copy, or cloned with its machine, looks like its own. Its etcd would vote
-// under a member id for which it has forgotten what it acknowledged, or that another uses. The other voters know: their
-// node/<id> shows a later start than disk.json, holds/<id> a later mark, or alive/<id> that somebody lives. They are
-// read as they stand, without a quorum: one that answers is enough. Where none does (all start from cold) the data is
-// believed.
+// A data directory that was restored from an old copy, or cloned with its machine, looks valid. Its etcd would vote
+// under a member id that another process is using, or without entries that the member has acknowledged. The records on
+// the other voters reveal this:
 //
-// Thread rule: ask_others() on an executor; judge() is pure.
+//  - node/<id> shows a later start than disk.json does, or
+//  - holds/<id> shows a later replication watermark, or
+//  - alive/<id> shows that another process holds the node's liveness lease.
+//
+// The records are read without a quorum, so one responding voter is enough. If none responds, as in a cold start of the
+// whole cluster, the data is trusted.
+//
+// Thread safety: check_with_voters() runs on an executor. classify_data() is pure.
 #pragma once
 
 #include <memory>
@@ -19,36 +24,43 @@
 
 namespace hansa::managed_etcd {
 
-inline constexpr io::Duration fence_deadline = std::chrono::seconds(1);   // of one question
-inline constexpr io::Duration fence_patience = std::chrono::seconds(12);  // for the sign of life of the life before
+inline constexpr io::Duration stale_check_deadline = std::chrono::seconds(1);  // The deadline of each read.
+// How long to wait for the liveness lease of this node's previous process to expire.
+inline constexpr io::Duration lease_expiry_timeout = std::chrono::seconds(12);
 
-// What disk.json says of the starts of this disk (node/identity.h).
-struct OwnStart {
+// What disk.json records about this disk and its latest start (see node/identity.h).
+struct LocalIdentity {
   std::string node;
+  // The nonce of the disk.
   std::string disk;
+  // The nonce of the latest registered start.
   std::string boot;
+  // The nonce of the start in progress, whose registration may have been committed.
   std::string next;
-  meta::Revision at = 0;    // of node/<id> as `boot` had put it, or before
-  std::uint64_t marks = 0;  // number of the newest mark
+  meta::Revision at = 0;    // A lower bound of the revision at which `boot` wrote node/<id>.
+  std::uint64_t marks = 0;  // The sequence number of the newest replication watermark.
 };
 
-// What one voter shows of this node.
-struct Sighting {
+// This node's records as one voter has them.
+struct NodeRecords {
   std::optional<meta::KeyValue> node;
-  std::optional<meta::KeyValue> mark;
+  std::optional<meta::KeyValue> watermark;
   bool alive = false;
 };
 
-enum class Claim : std::uint8_t {
-  good,
-  old_copy,  // this disk was in use later than its files know
-  lives,     // another process is alive as this node
+enum class DataVerdict : std::uint8_t {
+  current,
+  old_copy,  // The disk was in use later than its files record.
+  in_use,    // Another process holds this node's liveness lease.
 };
-// A voter that lags behind shows a start before this disk's last one: it says nothing.
-Result<Claim> judge(const OwnStart& own, const Sighting& seen);
 
-// Waits for the sign of life of a life before to run out; `lives`: it did not, though there is a quorum.
-io::Task<Result<Claim>> ask_others(std::vector<std::shared_ptr<meta::etcd::Channel>> others, std::string prefix,
-                                   OwnStart own);
+// Compares the local identity with one voter's records. A lagging voter that shows an earlier start is no evidence of
+// stale data.
+Result<DataVerdict> classify_data(const LocalIdentity& own, const NodeRecords& seen);
+
+// Runs the check against `others`. Waits up to `lease_expiry_timeout` for a liveness lease to expire, and returns
+// DataVerdict::in_use if a quorum confirms that it still exists.
+io::Task<Result<DataVerdict>> check_with_voters(std::vector<std::shared_ptr<meta::etcd::Channel>> others,
+                                                std::string prefix, LocalIdentity own);
 
 }  // namespace hansa::managed_etcd

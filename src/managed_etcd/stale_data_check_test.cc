@@ -8,62 +8,63 @@
 namespace hansa::managed_etcd {
 namespace {
 
-OwnStart own() {
+LocalIdentity own() {
   return {.node = "n1", .disk = "d", .boot = "b7", .next = "b8", .at = 70, .marks = 12};
 }
 
-Sighting seen(std::string disk, std::string boot, meta::Revision mod) {
+NodeRecords seen(std::string disk, std::string boot, meta::Revision mod) {
   catalog::NodeRecord record;
   record.operation = "op";
   record.disk = std::move(disk);
   record.boot = std::move(boot);
-  Sighting out;
+  NodeRecords out;
   out.node = meta::KeyValue{.key = "node/n1", .value = encode(record), .mod = mod};
   return out;
 }
 
-TEST(Fence, TheLastStartOfThisDiskAndTheOneUnderWayAreItsOwn) {
-  EXPECT_EQ(judge(own(), seen("d", "b7", 70)), Claim::good);
-  EXPECT_EQ(judge(own(), seen("d", "b8", 80)), Claim::good) << "a crash right after the commit";
-  EXPECT_EQ(judge(own(), seen("d", "b7", 90)), Claim::good) << "put again by a drain";
+TEST(StaleDataCheck, LatestAndPendingStartsAreCurrent) {
+  EXPECT_EQ(classify_data(own(), seen("d", "b7", 70)), DataVerdict::current);
+  EXPECT_EQ(classify_data(own(), seen("d", "b8", 80)), DataVerdict::current) << "a crash right after the commit";
+  EXPECT_EQ(classify_data(own(), seen("d", "b7", 90)), DataVerdict::current) << "the record was rewritten by a drain";
 }
 
-TEST(Fence, ALaterStartOrAnotherDiskShowsThatTheDirectoryIsAnOldCopy) {
-  EXPECT_EQ(judge(own(), seen("d", "b9", 90)), Claim::old_copy);
-  EXPECT_EQ(judge(own(), seen("other", "b9", 90)), Claim::old_copy);
+TEST(StaleDataCheck, LaterStartOrAnotherDiskMeansOldCopy) {
+  EXPECT_EQ(classify_data(own(), seen("d", "b9", 90)), DataVerdict::old_copy);
+  EXPECT_EQ(classify_data(own(), seen("other", "b9", 90)), DataVerdict::old_copy);
 }
 
-// As of the image of a disk that was taken while the node ran.
-TEST(Fence, ALaterMarkOfThisDiskShowsThatTheDirectoryIsAnOldCopy) {
-  Sighting sighting = seen("d", "b7", 70);
-  catalog::ReplicationWatermark mark;
-  mark.operation = "op";
-  mark.disk = "d";
+// This happens with a disk image that was taken while the node was running.
+TEST(StaleDataCheck, LaterWatermarkOfSameDiskMeansOldCopy) {
+  NodeRecords records = seen("d", "b7", 70);
+  catalog::ReplicationWatermark watermark;
+  watermark.operation = "op";
+  watermark.disk = "d";
   for (const std::uint64_t number : {11U, 12U, 13U}) {
-    mark.number = number;
-    sighting.mark = meta::KeyValue{.key = "holds/n1", .value = encode(mark)};
-    EXPECT_EQ(judge(own(), sighting), number > own().marks ? Claim::old_copy : Claim::good) << number;
+    watermark.number = number;
+    records.watermark = meta::KeyValue{.key = "holds/n1", .value = encode(watermark)};
+    EXPECT_EQ(classify_data(own(), records), number > own().marks ? DataVerdict::old_copy : DataVerdict::current)
+        << number;
   }
-  mark.disk = "another";
-  sighting.mark->value = encode(mark);
-  EXPECT_EQ(judge(own(), sighting), Claim::good) << "of the disk before this one";
+  watermark.disk = "another";
+  records.watermark->value = encode(watermark);
+  EXPECT_EQ(classify_data(own(), records), DataVerdict::current) << "the watermark belongs to the previous disk";
 }
 
-TEST(Fence, AVoterThatLagsBehindSaysNothing) {
-  EXPECT_EQ(judge(own(), seen("d", "b6", 60)), Claim::good);
-  EXPECT_EQ(judge(own(), {}), Claim::good) << "it knows of no such node";
+TEST(StaleDataCheck, LaggingVoterIsNoEvidence) {
+  EXPECT_EQ(classify_data(own(), seen("d", "b6", 60)), DataVerdict::current);
+  EXPECT_EQ(classify_data(own(), {}), DataVerdict::current) << "the voter has no record of the node";
 }
 
-TEST(Fence, ASignOfLifeIsSomebodyElses) {
-  Sighting sighting = seen("d", "b7", 70);
-  sighting.alive = true;
-  EXPECT_EQ(judge(own(), sighting), Claim::lives);
+TEST(StaleDataCheck, LivenessLeaseMeansInUse) {
+  NodeRecords records = seen("d", "b7", 70);
+  records.alive = true;
+  EXPECT_EQ(classify_data(own(), records), DataVerdict::in_use);
 }
 
-TEST(Fence, ARecordThatCannotBeUnderstoodIsAnError) {
-  Sighting sighting = seen("d", "b7", 70);
-  sighting.node->value = "nonsense";
-  EXPECT_FALSE(judge(own(), sighting));
+TEST(StaleDataCheck, UnparsableRecordIsAnError) {
+  NodeRecords records = seen("d", "b7", 70);
+  records.node->value = "nonsense";
+  EXPECT_FALSE(classify_data(own(), records));
 }
 
 }  // namespace

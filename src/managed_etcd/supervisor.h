@@ -1,13 +1,17 @@
-// ManagedEtcd: the etcd that Hansa keeps for its cluster. On every member: runs this machine's voter, if it is one, and
-// asks for a seat, if it may be. On the one that leads the task "etcd": carries out the planner's next step.
+// ManagedEtcd supervises the etcd cluster that Hansa runs for its own metadata. On every node it keeps the local voter
+// running, or registers the node as a candidate if it has no voter. On the node that leads the task "etcd" it also
+// executes the steps of the planner (plan.h).
 //
-// A voter whose data is missing, of another disk or of another cluster never starts etcd (H3): what is there is put
-// aside and a new seat is asked for; so does one that the others removed, and one that an old copy of the disk brought
-// back (fence.h; process.h, forgot_entries). Where it is the only voter it stays one whatever its disk is called:
-// nobody could grant another seat. etcd goes on when Hansa stops. A machine whose address changed is the same voter:
-// etcd is started anew there and the others are told.
+// etcd is never started under an existing member id if its data is missing or belongs to another disk or cluster (H3).
+// The node archives any such data and registers as a new voter. It does the same if the cluster has removed its voter,
+// or if its disk was restored from an old copy (see stale_data_check.h and EtcdProcess::lost_raft_entries()). The only
+// voter of a cluster keeps its data even if the disk nonce has changed, because no other voter could grant a new
+// registration.
 //
-// Thread rule: the node's executor. What is given outlives it.
+// etcd keeps running when Hansa stops. A machine whose address has changed remains the same voter: its etcd is
+// restarted and the membership is updated.
+//
+// Thread safety: use it on the node's executor unless a method states otherwise. The objects in Ports must outlive it.
 #pragma once
 
 #include <atomic>
@@ -19,37 +23,41 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "io/random.h"
 #include "io/scope.h"
-#include "meta/etcd/channel.h"
 #include "jobs/task_leader.h"
-#include "managed_etcd/stale_data_check.h"
 #include "managed_etcd/plan.h"
 #include "managed_etcd/process.h"
-#include "base/mutex.h"
+#include "managed_etcd/stale_data_check.h"
+#include "meta/etcd/channel.h"
 
 namespace hansa::managed_etcd {
 
-inline constexpr std::string_view voters_rule = "cluster.metadata.managed.voters";  // in a node's record
-inline constexpr std::size_t most_voters = 7;
-inline constexpr io::Duration keeper_interval = std::chrono::milliseconds(500);
+// The key under which a node publishes its configured number of voters in its node record.
+inline constexpr std::string_view voters_rule = "cluster.metadata.managed.voters";
+inline constexpr std::size_t max_voters = 7;
+// The time between checks of the local voter and of the cluster.
+inline constexpr io::Duration supervisor_interval = std::chrono::milliseconds(500);
+// How long a voter may be down before it is replaced.
 inline constexpr io::Duration repair_delay = std::chrono::minutes(10);
-inline constexpr io::Duration change_deadline = std::chrono::seconds(5);  // of a change of etcd's members
-inline constexpr io::Duration slow_disk = std::chrono::milliseconds(10);  // of a probe: warned of
+inline constexpr io::Duration change_deadline = std::chrono::seconds(5);  // The deadline of an etcd membership change.
+// A slower fsync at startup causes a warning.
+inline constexpr io::Duration slow_fsync = std::chrono::milliseconds(10);
 
-struct KeeperOptions {
+struct SupervisorOptions {
   EtcdSettings etcd;
-  std::string node;     // this member's id
-  std::string disk;     // nonce of its disk, as disk.json had it before this start
-  std::string cluster;  // nonce
+  std::string node;     // This node's id.
+  std::string disk;     // The nonce of its disk, as disk.json had it before this start.
+  std::string cluster;  // The nonce of the cluster.
   std::size_t voters = 3;
-  std::vector<std::string> endpoints;  // client URLs as last known
-  io::Duration snapshot_interval{};    // 0: none
+  std::vector<std::string> endpoints;  // The last known client URLs of the voters.
+  io::Duration snapshot_interval{};    // 0 disables periodic snapshots.
   std::size_t snapshots_kept = 24;
   std::string snapshot_directory;
-  // Whether that disk has room for so many bytes more; null: it is not asked. Any thread.
-  std::function<Result<void>(std::uint64_t bytes)> room = nullptr;
+  // Fails if the snapshot disk lacks space for `bytes` more. If null, space is not checked. Called from any thread.
+  std::function<Result<void>(std::uint64_t bytes)> check_space = nullptr;
 };
 
 class ManagedEtcd {
@@ -61,98 +69,106 @@ class ManagedEtcd {
     meta::etcd::MaintenanceFactory maintenance;
     meta::etcd::ChannelFactory channels;
   };
-  ManagedEtcd(Ports ports, KeeperOptions options);
+  ManagedEtcd(Ports ports, SupervisorOptions options);
 
-  // Whether open() would start etcd on data that is there: the others are to be asked before. Blocks.
-  Result<bool> must_ask();
-  // See fence.h. An old copy is not started by open(). conflict: another process is alive as this node.
-  io::Task<Result<void>> fence(OwnStart own, std::string prefix);
-  // Adopts the etcd that runs, or starts it on the data that is its own. Where the others may do without it, one that
-  // does not start is no error: it is tried again. Blocks.
+  // Returns true if open() would start etcd with existing data, in which case check_stale_data() must run first.
+  // Blocks.
+  Result<bool> needs_stale_data_check();
+  // Runs the check of stale_data_check.h. If the data is an old copy, open() will not start etcd. Fails with
+  // ErrorCode::conflict if another process is alive as this node.
+  io::Task<Result<void>> check_stale_data(LocalIdentity own, std::string prefix);
+  // Adopts the running etcd, or starts etcd if this node owns the data. If other voters are known, a failed start is
+  // not an error and is retried later. Blocks.
   Result<void> open();
-  // While the node starts, which may wait for an etcd that did not start or has ended; `scope` ends before run().
-  void mind_start(io::TaskScope& scope) { scope.spawn("etcd", start_loop()); }
-  // The nonce that this start gave the disk: what etcd's data an old copy brought along is nobody's. Before run().
+  // Restarts etcd as needed during node startup, which may be waiting for this etcd. Close `scope` before calling
+  // run().
+  void supervise_during_startup(io::TaskScope& scope) { scope.spawn("etcd", start_loop()); }
+  // Sets the disk nonce that this start chose, so that etcd data from an old copy of the disk no longer counts as this
+  // node's. Call it before run().
   void set_disk(std::string disk) { options_.disk = std::move(disk); }
-  // For the metadata store: this machine's own first, then those known.
+  // Returns the endpoints for the metadata store, with this machine's first.
   std::vector<meta::etcd::ChannelSettings> endpoints() const;
-  // Client URLs, as last learned.
-  std::vector<std::string> known() const;
+  // Returns the last known client URLs of the voters.
+  std::vector<std::string> known_urls() const;
 
-  // Once the node takes part. `tell` hears at each look where etcd is: voters come and go, and a store that knew only
-  // those of its start would end with the last of them.
-  using Tell = std::function<void(std::vector<meta::etcd::ChannelSettings>)>;
-  void run(io::TaskScope& scope, meta::MetadataStore& store, catalog::Catalog& catalog, Tell tell);
-  // The node stops: its store and catalog are not used any more. The loops have ended.
-  void forget() { task_.reset(); }
-  // This machine's certificate was renewed: channels are opened anew. Any thread.
-  void renew_channels() { ++issue_; }
-  // Of the last look, as JSON for cluster status; empty before the first.
+  // Receives the current endpoints after each poll. Voters change over time, and a store that knew only the initial
+  // ones would fail when the last of them left.
+  using EndpointsListener = std::function<void(std::vector<meta::etcd::ChannelSettings>)>;
+  // Starts supervision. Call it after the node has registered.
+  void run(io::TaskScope& scope, meta::MetadataStore& store, catalog::Catalog& catalog, EndpointsListener listener);
+  // Releases the leadership, which refers to the node's store and catalog. Call it at shutdown, after the loops have
+  // ended.
+  void detach() { task_.reset(); }
+  // Makes new channels use this machine's renewed certificate. May be called from any thread.
+  void renew_channels() { ++certificate_generation_; }
+  // Returns the result of the latest poll as JSON for the cluster status, or an empty string before the first poll.
   std::string status_json() const;
+  // Returns true if etcd keeps its quorum without the voter of `node`, and false before the first poll.
   bool may_stop(const std::string& node) const;
+  // Returns a description of each problem with the voters.
   std::vector<std::string> degraded() const;
-  // Nodes without whose voter there would be no quorum.
+  // Returns the nodes whose voters are needed for a quorum.
   std::set<std::string> needed() const;
 
  private:
-  struct OwnVoter {  // as the disk and the system show it
+  struct LocalVoter {  // The state of the local etcd process and its files.
     bool running = false;
-    bool ours = false;     // the data
-    bool joining = false;  // it runs and has no data yet
+    bool ours = false;     // Whether there is data and it belongs to this disk and cluster.
+    bool joining = false;  // Whether etcd is running but has no data yet.
     std::optional<EtcdMarker> marker;
   };
-  Result<OwnVoter> inspect();
+  Result<LocalVoter> inspect();
   Result<bool> owns_data();
   Result<bool> owns_marker();
   bool knows_only_itself() const;
-  Result<bool> keep_only_voter();
-  Result<void> start_again();
+  Result<bool> adopt_data_if_only_voter();
+  Result<void> restart_etcd();
   Result<void> probe_and_start();
   meta::etcd::ChannelSettings settings_of(const std::string& url) const;
   io::Task<void> start_loop();
-  io::Task<void> seat_loop();
-  io::Task<Result<void>> mind_seat();
-  io::Task<Result<void>> revive(EtcdMarker marker);
+  io::Task<void> local_voter_loop();
+  io::Task<Result<void>> reconcile_local_voter();
+  io::Task<Result<void>> restart_or_archive(EtcdMarker marker);
   io::Task<Result<bool>> stays_only_voter();
   io::Task<Result<bool>> was_removed(EtcdMarker marker);
-  io::Task<Result<void>> tell_address(EtcdMarker marker);
-  io::Task<Result<void>> ask(const std::optional<Seat>& seat);
-  io::Task<Result<void>> sit(Seat seat);
-  io::Task<Result<std::string>> initial_cluster(Seat seat);
-  io::Task<Result<void>> put_seat(std::string node, VoterRegistration record, catalog::Revision mod);
+  io::Task<Result<void>> update_peer_url(EtcdMarker marker);
+  io::Task<Result<void>> request_registration(const std::optional<RegistrationEntry>& registration);
+  io::Task<Result<void>> join_as_learner(RegistrationEntry registration);
+  io::Task<Result<std::string>> initial_cluster(RegistrationEntry registration);
+  io::Task<Result<void>> put_registration(std::string node, VoterRegistration record, catalog::Revision mod);
   io::Task<void> lead_loop();
   io::Task<Result<bool>> lead_once();
   VoterStep due_step() const;
-  io::Task<Result<void>> look();
-  void learn(const meta::etcd::MembersReply& reply);
-  io::Task<Result<void>> carry_out(VoterStep step);
-  io::Task<Result<void>> defragment(VoterPicture picture, std::uint64_t member);
+  io::Task<Result<void>> poll_voters();
+  void update_endpoints(const meta::etcd::MembersReply& reply);
+  io::Task<Result<void>> execute(VoterStep step);
+  io::Task<Result<void>> defragment(ClusterState cluster, std::uint64_t member);
   io::Task<Result<void>> disarm(meta::etcd::MaintenanceChannel& channel);
   io::Task<Result<meta::etcd::MembersReply>> members();
   Result<std::shared_ptr<meta::etcd::MaintenanceChannel>> maintenance(const meta::etcd::ChannelSettings& settings);
-  std::uint64_t database_size() const;  // the largest voter's, as last seen
+  std::uint64_t database_size() const;  // Returns the largest database size of the latest poll, in bytes.
   io::Task<void> snapshot_loop();
   io::Task<Result<void>> snapshot_once();
 
-  Ports p_;
-  KeeperOptions options_;
+  Ports ports_;
+  SupervisorOptions options_;
   EtcdProcess process_;
   catalog::Catalog* catalog_ = nullptr;
   std::unique_ptr<jobs::TaskLeader> task_;
-  Tell tell_;
-  // To voters as last seen, kept: a connection to each for every look would cost a handshake.
+  EndpointsListener endpoints_listener_;
+  // Cached channels to the known voters, which save a TLS handshake per poll.
   std::vector<std::pair<meta::etcd::ChannelSettings, std::shared_ptr<meta::etcd::MaintenanceChannel>>> channels_;
-  std::shared_ptr<meta::etcd::MaintenanceChannel> answering_;  // it gave the list of members
-  std::atomic<std::uint64_t> issue_ = 0;
-  std::map<std::string, io::MonotonicTime> dead_since_;      // nodes
-  std::map<std::uint64_t, io::MonotonicTime> silent_since_;  // voters
-  bool address_told_ = false;
+  std::shared_ptr<meta::etcd::MaintenanceChannel> last_responder_;  // The channel that last returned the member list.
+  std::atomic<std::uint64_t> certificate_generation_ = 0;
+  std::map<std::string, io::MonotonicTime> dead_since_;      // By node id.
+  std::map<std::uint64_t, io::MonotonicTime> silent_since_;  // By etcd member id.
+  bool peer_url_checked_ = false;
   bool old_copy_ = false;
-  std::string failed_last_;  // why the last change did not work
+  std::string last_error_;  // The error of the last round, so that a repeated error is logged only once.
   mutable Mutex mutex_;
-  std::vector<std::string> known_;
-  VoterPicture picture_;
-  bool looked_ = false;
+  std::vector<std::string> known_urls_ HANSA_GUARDED_BY(mutex_);
+  ClusterState cluster_ HANSA_GUARDED_BY(mutex_);
+  bool polled_ HANSA_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace hansa::managed_etcd

@@ -1,95 +1,111 @@
-// What the keeper does for all voters, and what it tells of them. This machine's own: keeper.cc.
+// Cluster-wide supervision: membership changes, snapshots and status. The local voter is handled in supervisor.cc.
 #include <algorithm>
 #include <charconv>
 #include <nlohmann/json.hpp>
 
 #include "io/wait.h"
-#include "meta/etcd/endpoints.h"
 #include "managed_etcd/backup.h"
 #include "managed_etcd/supervisor.h"
+#include "meta/etcd/endpoints.h"
 
 namespace hansa::managed_etcd {
 namespace {
 
-constexpr io::Duration call_deadline = std::chrono::seconds(2);
-constexpr io::Duration lead_limit = std::chrono::seconds(30);           // of a look at all voters and one change
-constexpr io::Duration defragment_deadline = std::chrono::seconds(25);  // within lead_limit
-constexpr std::string_view snapshot_end = ".snapshot";
-constexpr std::string_view unfinished_end = ".snapshot.new";
+constexpr io::Duration poll_deadline = std::chrono::seconds(2);
+constexpr io::Duration round_deadline = std::chrono::seconds(30);       // Covers a poll of all voters and one change.
+constexpr io::Duration defragment_deadline = std::chrono::seconds(25);  // Fits within round_deadline.
+constexpr std::string_view snapshot_suffix = ".snapshot";
+constexpr std::string_view unfinished_suffix = ".snapshot.new";
 constexpr std::string_view no_space = "NOSPACE";
+// etcd's reason for refusing a membership change until all members have been connected for a few seconds.
+constexpr std::string_view members_not_settled = "unhealthy cluster";
 
-bool says_no_space(const meta::etcd::StatusReply& status) {
+// Returns the id of the node that runs an etcd member, or an empty string if the member has never started.
+std::string node_name(const ClusterState& cluster, std::uint64_t member) {
+  const auto voter = std::ranges::find(cluster.voters, member, &Voter::id);
+  return voter == cluster.voters.end() ? std::string() : voter->name;
+}
+
+bool reports_no_space(const meta::etcd::StatusReply& status) {
   return std::ranges::any_of(status.errors, [](const std::string& text) { return text.contains(no_space); });
 }
 
-// How many voters this member was told to keep; 0: it does not say.
-std::size_t voters_wished(const catalog::NodeRecord& node) {
-  const auto told = node.settings.find(std::string(voters_rule));
-  if (told == node.settings.end()) return 0;
-  std::size_t wished = 0;
-  const char* const end = told->second.data() + told->second.size();
-  const auto read = std::from_chars(told->second.data(), end, wished);
-  return read.ec == std::errc{} && read.ptr == end && wished <= most_voters ? wished : 0;
+// Returns the number of voters that `node` is configured with, or 0 if it publishes no valid number.
+std::size_t configured_voters(const catalog::NodeRecord& node) {
+  const auto setting = node.settings.find(std::string(voters_rule));
+  if (setting == node.settings.end()) return 0;
+  std::size_t count = 0;
+  const char* const end = setting->second.data() + setting->second.size();
+  const auto read = std::from_chars(setting->second.data(), end, count);
+  return read.ec == std::errc{} && read.ptr == end && count <= max_voters ? count : 0;
 }
 
 }  // namespace
 
-// Who sees nothing to do, or cannot do it, leaves it to the others: they may reach voters that this machine does not.
+// A node that has nothing to do, or fails, releases the leadership, because another node may reach voters that it
+// cannot.
 io::Task<void> ManagedEtcd::lead_loop() {
   while (true) {
-    auto slept = co_await io::sleep_for(keeper_interval);
+    auto slept = co_await io::sleep_for(supervisor_interval);
     if (!slept) co_return;
-    auto led = co_await io::with_deadline(lead_limit, lead_once());
-    if (!led && led.error().code == ErrorCode::cancelled) co_return;
-    if (!led && failed_last_ != led.error().message) {
-      p_.log.warn("the voters cannot be minded", {{"error", led.error().message}});
+    auto acted = co_await io::with_deadline(round_deadline, lead_once());
+    if (!acted && acted.error().code == ErrorCode::cancelled) co_return;
+    if (!acted && last_error_ != acted.error().message) {
+      if (acted.error().message.contains(members_not_settled)) {
+        ports_.log.info(
+            "postponed a change of etcd voters until all voters have been connected for a few seconds; this is normal "
+            "while nodes join or restart");
+      } else {
+        ports_.log.warn("failed to check or change the etcd voters; retrying", {{"error", acted.error().message}});
+      }
     }
-    failed_last_ = led ? std::string() : led.error().message;
-    if (!led || !*led) task_->release();
+    last_error_ = acted ? std::string() : acted.error().message;
+    if (!acted || !*acted) task_->release();
   }
 }
 
-// Whether there was something to do, and this machine did it.
+// Returns true if a step was due and this node executed it.
 io::Task<Result<bool>> ManagedEtcd::lead_once() {
-  HANSA_CO_CHECK(co_await look());
+  HANSA_CO_CHECK(co_await poll_voters());
   if (due_step().kind == VoterStep::Kind::none) co_return false;
   HANSA_CO_TRY(const auto leader, co_await task_->hold());
   if (!leader) co_return false;
-  // What was seen before may be of the time before another's last step: a voter that it added would look like nobody's.
+  // Poll again, because the first poll may predate the previous leader's last step. A learner that it added would then
+  // appear to have no node.
   HANSA_CO_CHECK(co_await catalog_->barrier());
-  HANSA_CO_CHECK(co_await look());
+  HANSA_CO_CHECK(co_await poll_voters());
   const VoterStep step = due_step();
   if (step.kind == VoterStep::Kind::none) co_return false;
-  auto done = co_await carry_out(step);
-  if (!done) co_return std::move(done).error().with_context("a change of voters waits");
+  auto done = co_await execute(step);
+  if (!done) co_return std::move(done).error().with_context("etcd membership change postponed");
   co_return true;
 }
 
 VoterStep ManagedEtcd::due_step() const {
   const MutexLock guard(mutex_);
-  return next_step(picture_);
+  return next_step(cluster_);
 }
 
 io::Task<Result<meta::etcd::MembersReply>> ManagedEtcd::members() {
-  Error last = make_error(ErrorCode::unavailable, "no endpoint of etcd is known");
-  // Whoever answered last comes first: one that hangs costs a deadline at each look.
+  Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
+  // Try the last responding endpoint first, because an unresponsive one would cost a timeout in every poll.
   std::vector<std::shared_ptr<meta::etcd::MaintenanceChannel>> order;
-  if (answering_) order.push_back(answering_);
+  if (last_responder_) order.push_back(last_responder_);
   for (const auto& settings : endpoints()) {
     HANSA_CO_TRY(auto channel, maintenance(settings));
-    if (channel != answering_) order.push_back(std::move(channel));
+    if (channel != last_responder_) order.push_back(std::move(channel));
   }
   for (const auto& channel : order) {
-    auto reply = co_await channel->member_list(call_deadline);
+    auto reply = co_await channel->member_list(poll_deadline);
     if (reply) {
-      answering_ = channel;
-      learn(*reply);
+      last_responder_ = channel;
+      update_endpoints(*reply);
       co_return reply;
     }
     last = std::move(reply).error();
     if (last.code == ErrorCode::cancelled) break;
   }
-  answering_.reset();
+  last_responder_.reset();
   co_return last;
 }
 
@@ -97,12 +113,12 @@ Result<std::shared_ptr<meta::etcd::MaintenanceChannel>> ManagedEtcd::maintenance
     const meta::etcd::ChannelSettings& settings) {
   const auto known = std::ranges::find(channels_, settings, [](const auto& one) { return one.first; });
   if (known != channels_.end()) return known->second;
-  HANSA_TRY(auto channel, p_.maintenance(settings));
+  HANSA_TRY(auto channel, ports_.maintenance(settings));
   channels_.emplace_back(settings, channel);
   return channel;
 }
 
-void ManagedEtcd::learn(const meta::etcd::MembersReply& reply) {
+void ManagedEtcd::update_endpoints(const meta::etcd::MembersReply& reply) {
   std::vector<std::string> urls;
   for (const auto& member : reply.members) {
     if (!member.learner && !member.client_urls.empty()) urls.push_back(member.client_urls.front());
@@ -110,118 +126,125 @@ void ManagedEtcd::learn(const meta::etcd::MembersReply& reply) {
   if (urls.empty()) return;
   {
     const MutexLock guard(mutex_);
-    known_ = std::move(urls);
+    known_urls_ = std::move(urls);
   }
   const auto now = endpoints();
   std::erase_if(channels_, [&now](const auto& one) { return std::ranges::find(now, one.first) == now.end(); });
-  if (tell_) tell_(now);  // there is no node yet while it starts
+  if (endpoints_listener_) endpoints_listener_(now);  // There is no listener during startup.
 }
 
-io::Task<Result<void>> ManagedEtcd::look() {
+io::Task<Result<void>> ManagedEtcd::poll_voters() {
   HANSA_CO_TRY(const auto reply, co_await members());
-  VoterPicture picture;
-  picture.wanted = options_.voters;
-  picture.quota = options_.etcd.quota;
+  ClusterState cluster;
+  cluster.wanted = options_.voters;
+  cluster.quota = options_.etcd.quota;
   for (const auto& member : reply.members) {
     Voter voter{.id = member.id, .name = member.name, .peer_url = {}, .client_url = {}, .learner = member.learner};
     if (!member.peer_urls.empty()) voter.peer_url = member.peer_urls.front();
     if (!member.client_urls.empty()) {
       voter.client_url = member.client_urls.front();
       HANSA_CO_TRY(const auto channel, maintenance(settings_of(voter.client_url)));
-      auto status = co_await channel->status(call_deadline);
-      // Only its own word counts: another may have taken its place.
+      auto status = co_await channel->status(poll_deadline);
+      // Check the member id, because another member may now have this address.
       if (status && status->header.member == member.id) {
-        voter.answers = true;
+        voter.responding = true;
         voter.applied = status->raft_applied;
         voter.leader = status->leader == member.id;
         voter.db_size = status->db_size;
         voter.db_in_use = status->db_in_use;
-        picture.no_space = picture.no_space || says_no_space(*status);
-        picture.leader_applied = std::max(picture.leader_applied, status->raft_applied);
+        cluster.no_space = cluster.no_space || reports_no_space(*status);
+        cluster.leader_applied = std::max(cluster.leader_applied, status->raft_applied);
       }
     }
-    const io::MonotonicTime now = p_.clock.monotonic();
-    if (voter.answers) silent_since_.erase(voter.id);
-    const auto since = voter.answers ? now : silent_since_.try_emplace(voter.id, now).first->second;
-    voter.silent_long = now - since > repair_delay;
-    picture.voters.push_back(std::move(voter));
+    const io::MonotonicTime now = ports_.clock.monotonic();
+    if (voter.responding) silent_since_.erase(voter.id);
+    const auto since = voter.responding ? now : silent_since_.try_emplace(voter.id, now).first->second;
+    voter.unresponsive_too_long = now - since > repair_delay;
+    cluster.voters.push_back(std::move(voter));
   }
-  std::erase_if(silent_since_, [&picture](const auto& one) {
-    return std::ranges::find(picture.voters, one.first, &Voter::id) == picture.voters.end();
+  std::erase_if(silent_since_, [&cluster](const auto& one) {
+    return std::ranges::find(cluster.voters, one.first, &Voter::id) == cluster.voters.end();
   });
   {
     HANSA_CO_TRY(auto view, catalog_->snapshot());
-    HANSA_CO_TRY(picture.seats, read_seats(view));
+    HANSA_CO_TRY(cluster.registrations, read_registrations(view));
     HANSA_CO_TRY(const auto nodes, view.nodes());
-    const io::MonotonicTime now = p_.clock.monotonic();
+    const io::MonotonicTime now = ports_.clock.monotonic();
     for (const auto& node : nodes) {
-      // While some members are told of another number already, two leaders would add and remove voters for ever.
-      if (node.record.state == "active") picture.wanted = std::max(picture.wanted, voters_wished(node.record));
+      // Use the largest configured number. Otherwise, during a configuration rollout, two leaders would add and remove
+      // voters forever.
+      if (node.record.state == catalog::NodeState::active)
+        cluster.wanted = std::max(cluster.wanted, configured_voters(node.record));
       HANSA_CO_TRY(const auto alive, view.alive(node.id));
       if (alive) dead_since_.erase(node.id);
       const auto since = alive ? now : dead_since_.try_emplace(node.id, now).first->second;
-      picture.nodes.push_back({.id = node.id,
-                               .active = node.record.state == "active",
+      cluster.nodes.push_back({.id = node.id,
+                               .active = node.record.state == catalog::NodeState::active,
                                .alive = alive.has_value(),
-                               .gone = node.record.state == "gone",
-                               .dead_long = now - since > repair_delay});
+                               .gone = node.record.state == catalog::NodeState::gone,
+                               .dead_too_long = now - since > repair_delay});
     }
   }
   const MutexLock guard(mutex_);
-  picture_ = std::move(picture);
-  looked_ = true;
+  cluster_ = std::move(cluster);
+  polled_ = true;
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> ManagedEtcd::carry_out(VoterStep step) {
-  VoterPicture picture;
+io::Task<Result<void>> ManagedEtcd::execute(VoterStep step) {
+  ClusterState cluster;
   {
     const MutexLock guard(mutex_);
-    picture = picture_;
+    cluster = cluster_;
   }
-  const auto channel = answering_;
-  if (!channel) co_return make_error(ErrorCode::unavailable, "no voter answers");
+  const auto channel = last_responder_;
+  if (!channel) co_return make_error(ErrorCode::unavailable, "no etcd voter is responding");
   if (step.kind == VoterStep::Kind::remove) {
-    p_.log.warn("a voter is removed", {{"member", member_text(step.member)}});
+    ports_.log.warn("removing an etcd voter that has left, been replaced or lost its data",
+                    {{"voter", member_text(step.member)}, {"node", node_name(cluster, step.member)}});
     co_return co_await channel->member_remove(step.member, change_deadline);
   }
   if (step.kind == VoterStep::Kind::promote) {
-    p_.log.info("a voter has caught up and votes from now on", {{"member", member_text(step.member)}});
+    ports_.log.info("promoting an etcd learner to voter because it has caught up",
+                    {{"voter", member_text(step.member)}, {"node", node_name(cluster, step.member)}});
     co_return co_await channel->member_promote(step.member, change_deadline);
   }
-  if (step.kind == VoterStep::Kind::defragment) co_return co_await defragment(picture, step.member);
+  if (step.kind == VoterStep::Kind::defragment) co_return co_await defragment(cluster, step.member);
   if (step.kind == VoterStep::Kind::disarm) co_return co_await disarm(*channel);
-  const auto seat = std::ranges::find(picture.seats, step.node, &Seat::node);
-  if (seat == picture.seats.end()) co_return Result<void>{};
-  HANSA_CO_TRY(const auto added, co_await channel->member_add(seat->record.peer_url, true, change_deadline));
-  p_.log.info("a voter is added", {{"node", step.node}});
-  VoterRegistration granted = seat->record;
-  granted.state = "granted";
+  const auto registration = std::ranges::find(cluster.registrations, step.node, &RegistrationEntry::node);
+  if (registration == cluster.registrations.end()) co_return Result<void>{};
+  HANSA_CO_TRY(const auto added, co_await channel->member_add(registration->record.peer_url, true, change_deadline));
+  ports_.log.info("added an etcd learner", {{"node", step.node}});
+  VoterRegistration granted = registration->record;
+  granted.state = RegistrationState::granted;
   granted.member = member_text(added.added);
   for (const auto& member : added.members) {
     const std::string name = member.id == added.added ? step.node : member.name;
     if (name.empty() || member.peer_urls.empty()) continue;
     granted.initial += (granted.initial.empty() ? "" : ",") + name + "=" + member.peer_urls.front();
   }
-  // Should this commit be lost, the learner is nobody's: it is removed and added anew.
-  co_return co_await put_seat(step.node, std::move(granted), seat->mod);
+  // If this commit is lost, the learner is removed and added again.
+  co_return co_await put_registration(step.node, std::move(granted), registration->mod);
 }
 
-// etcd answers nothing else meanwhile; it goes on also where this stops waiting.
-io::Task<Result<void>> ManagedEtcd::defragment(VoterPicture picture, std::uint64_t member) {
-  const auto voter = std::ranges::find(picture.voters, member, &Voter::id);
-  if (voter == picture.voters.end()) co_return Result<void>{};
-  p_.log.info("a voter's database gives back what it does not use",
-              {{"member", member_text(member)}, {"bytes", voter->db_size}, {"in use", voter->db_in_use}});
+// The voter serves no other requests during defragmentation, and continues even if this call times out.
+io::Task<Result<void>> ManagedEtcd::defragment(ClusterState cluster, std::uint64_t member) {
+  const auto voter = std::ranges::find(cluster.voters, member, &Voter::id);
+  if (voter == cluster.voters.end()) co_return Result<void>{};
+  ports_.log.info("defragmenting the database of an etcd voter", {{"voter", member_text(member)},
+                                                                  {"node", voter->name},
+                                                                  {"bytes", voter->db_size},
+                                                                  {"used_bytes", voter->db_in_use}});
   HANSA_CO_TRY(const auto channel, maintenance(settings_of(voter->client_url)));
   co_return co_await channel->defragment(defragment_deadline);
 }
 
 io::Task<Result<void>> ManagedEtcd::disarm(meta::etcd::MaintenanceChannel& channel) {
-  HANSA_CO_TRY(const auto alarms, co_await channel.alarms(call_deadline));
+  HANSA_CO_TRY(const auto alarms, co_await channel.alarms(poll_deadline));
   for (const auto& alarm : alarms) {
     if (alarm.kind != no_space) continue;
-    p_.log.info("etcd has space again and takes writes", {{"member", member_text(alarm.member)}});
+    ports_.log.info("clearing etcd's NOSPACE alarm because space is available again",
+                    {{"voter", member_text(alarm.member)}});
     HANSA_CO_CHECK(co_await channel.disarm(alarm, change_deadline));
   }
   co_return Result<void>{};
@@ -235,92 +258,94 @@ io::Task<void> ManagedEtcd::snapshot_loop() {
     if (!slept) co_return;
     auto done = co_await snapshot_once();
     if (!done && done.error().code == ErrorCode::cancelled) co_return;
-    if (!done) p_.log.error("no snapshot of the metadata could be taken", {{"error", done.error().message}});
+    if (!done)
+      ports_.log.error("failed to take a periodic snapshot of the metadata", {{"error", done.error().message}});
   }
 }
 
 std::uint64_t ManagedEtcd::database_size() const {
   const MutexLock guard(mutex_);
   std::uint64_t largest = 0;
-  for (const auto& voter : picture_.voters) largest = std::max(largest, voter.db_size);
+  for (const auto& voter : cluster_.voters) largest = std::max(largest, voter.db_size);
   return largest;
 }
 
-// As a backup by hand, so `hansa cluster restore` takes any of them; the oldest go.
+// Takes a snapshot in the format of a manual backup, so that `hansa cluster restore` accepts it, and deletes the oldest
+// ones.
 io::Task<Result<void>> ManagedEtcd::snapshot_once() {
   const std::string& directory = options_.snapshot_directory;
-  const auto stamp = std::chrono::duration_cast<std::chrono::seconds>(p_.clock.wall().time_since_epoch()).count();
-  // Those that an earlier process left unfinished would stay for ever.
+  const auto stamp = std::chrono::duration_cast<std::chrono::seconds>(ports_.clock.wall().time_since_epoch()).count();
+  // Remove the unfinished snapshots of earlier processes, which would otherwise stay forever.
   auto prepare = [this, &directory]() -> Result<void> {
-    HANSA_CHECK(p_.disk.make_directories(directory));
-    HANSA_TRY(const auto entries, p_.disk.list(directory));
+    HANSA_CHECK(ports_.disk.make_directories(directory));
+    HANSA_TRY(const auto entries, ports_.disk.list(directory));
     for (const auto& entry : entries) {
-      if (entry.name.ends_with(unfinished_end)) HANSA_CHECK(p_.disk.remove(directory + "/" + entry.name));
+      if (entry.name.ends_with(unfinished_suffix)) HANSA_CHECK(ports_.disk.remove(directory + "/" + entry.name));
     }
-    // One that filled the disk would end the very etcd that it is of.
-    return options_.room ? options_.room(database_size()) : Result<void>{};
+    // A snapshot that fills the disk would crash the local etcd.
+    return options_.check_space ? options_.check_space(database_size()) : Result<void>{};
   };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::upkeep, std::move(prepare)));
-  const std::string file = directory + "/metadata-" + std::to_string(stamp) + std::string(snapshot_end);
-  Result<BackupInfo> taken = make_error(ErrorCode::unavailable, "no endpoint of etcd is known");
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::maintenance, std::move(prepare)));
+  const std::string file = directory + "/metadata-" + std::to_string(stamp) + std::string(snapshot_suffix);
+  Result<BackupInfo> taken = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
   for (const auto& settings : endpoints()) {
     BackupSource source;
-    HANSA_CO_TRY(source.channel, p_.channels(settings));
-    HANSA_CO_TRY(source.maintenance, p_.maintenance(settings));
+    HANSA_CO_TRY(source.channel, ports_.channels(settings));
+    HANSA_CO_TRY(source.maintenance, ports_.maintenance(settings));
     source.cluster = options_.cluster;
-    taken = co_await backup(p_.disk, p_.clock, std::move(source), file);
-    // Another may have what this one does not give.
-    if (taken || !meta::etcd::Endpoints::another_may_help(taken.error())) break;
+    taken = co_await backup(ports_.disk, ports_.clock, std::move(source), file);
+    // Try the next endpoint only if it could succeed where this one failed.
+    if (taken || !meta::etcd::Endpoints::is_retryable(taken.error())) break;
   }
   if (!taken) co_return std::move(taken).error();
-  auto thin = [this, &directory]() -> Result<void> {
-    HANSA_TRY(const auto entries, p_.disk.list(directory));
+  auto prune = [this, &directory]() -> Result<void> {
+    HANSA_TRY(const auto entries, ports_.disk.list(directory));
     std::vector<std::string> kept;
     for (const auto& entry : entries) {
-      if (entry.name.ends_with(snapshot_end)) kept.push_back(entry.name);
+      if (entry.name.ends_with(snapshot_suffix)) kept.push_back(entry.name);
     }
     for (std::size_t i = 0; i + options_.snapshots_kept < kept.size(); ++i) {
-      HANSA_CHECK(p_.disk.remove(directory + "/" + kept[i]));
-      const auto described = p_.disk.remove(directory + "/" + kept[i] + ".json");
+      HANSA_CHECK(ports_.disk.remove(directory + "/" + kept[i]));
+      const auto described = ports_.disk.remove(directory + "/" + kept[i] + ".json");
       if (!described && described.error().code != ErrorCode::not_found) return described;
     }
     return {};
   };
-  co_return co_await io::blocking(io::Pool::upkeep, std::move(thin));
+  co_return co_await io::blocking(io::Pool::maintenance, std::move(prune));
 }
 
-// ---- what people see --------------------------------------------------------------------------------------------
+// ---- status -----------------------------------------------------------------------------------------------------
 
 std::string ManagedEtcd::status_json() const {
   const MutexLock guard(mutex_);
-  if (!looked_) return {};
-  nlohmann::json out = {{"wanted", picture_.wanted}, {"members", nlohmann::json::array()}};
-  for (const auto& voter : picture_.voters) {
+  if (!polled_) return {};
+  nlohmann::json out = {{"wanted", cluster_.wanted}, {"members", nlohmann::json::array()}};
+  for (const auto& voter : cluster_.voters) {
     out["members"].push_back({{"member", member_text(voter.id)},
                               {"node", voter.name},
                               {"learner", voter.learner},
-                              {"answers", voter.answers},
+                              {"answers", voter.responding},
                               {"applied", voter.applied}});
   }
-  out["degraded"] = managed_etcd::degraded(picture_);
+  out["degraded"] = managed_etcd::degraded(cluster_);
   return out.dump();
 }
 
 bool ManagedEtcd::may_stop(const std::string& node) const {
   const MutexLock guard(mutex_);
-  return looked_ && managed_etcd::may_stop(picture_, node);
+  return polled_ && managed_etcd::may_stop(cluster_, node);
 }
 
 std::vector<std::string> ManagedEtcd::degraded() const {
   const MutexLock guard(mutex_);
-  return managed_etcd::degraded(picture_);
+  return managed_etcd::degraded(cluster_);
 }
 
 std::set<std::string> ManagedEtcd::needed() const {
   std::set<std::string> out;
   const MutexLock guard(mutex_);
-  for (const auto& node : picture_.nodes) {
-    if (!managed_etcd::may_stop(picture_, node.id)) out.insert(node.id);
+  for (const auto& node : cluster_.nodes) {
+    if (!managed_etcd::may_stop(cluster_, node.id)) out.insert(node.id);
   }
   return out;
 }

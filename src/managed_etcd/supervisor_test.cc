@@ -1,4 +1,4 @@
-// How the keeper opens this machine's voter, with a program in etcd's place that says its version and then stays.
+// Tests how the supervisor starts the local voter. A script that prints a version and keeps running replaces etcd.
 #include "managed_etcd/supervisor.h"
 
 #include <gtest/gtest.h>
@@ -15,16 +15,17 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class KeeperTest : public ::testing::Test {
+class SupervisorTest : public ::testing::Test {
  protected:
-  KeeperTest() {
+  SupervisorTest() {
     settings_.binary = harness_.directory() + "/etcd-program";
     settings_.data_dir = harness_.directory() + "/etcd";
     settings_.name = "n1";
     settings_.host = "localhost";
     program("while :; do sleep 1; done");
     EXPECT_TRUE(harness_.disk().make_directories(settings_.data_dir + "/member/member/wal"));
-    EXPECT_TRUE(write_marker(harness_.disk(), settings_.data_dir, {.member = "7", .disk = "before", .cluster = "ours"}));
+    EXPECT_TRUE(
+        write_marker(harness_.disk(), settings_.data_dir, {.member = "7", .disk = "before", .cluster = "ours"}));
   }
   void TearDown() override { EXPECT_TRUE(process().stop(5s)); }
 
@@ -35,22 +36,26 @@ class KeeperTest : public ::testing::Test {
   }
   EtcdProcess process() { return {harness_.disk(), harness_.clock(), settings_}; }
   EtcdMarker marker() { return read_marker(harness_.disk(), settings_.data_dir).value().value(); }
-  ManagedEtcd keeper(const std::string& disk, std::vector<std::string> endpoints) {
-    KeeperOptions options;
+  ManagedEtcd supervisor(const std::string& disk, std::vector<std::string> endpoints) {
+    SupervisorOptions options;
     options.etcd = settings_;
     options.node = settings_.name;
     options.disk = disk;
     options.cluster = "ours";
     options.endpoints = std::move(endpoints);
     options.snapshot_directory = harness_.directory() + "/snapshots";
-    if (room_) options.snapshot_interval = 1ms;
-    options.room = room_;
-    const auto nobody = [](const auto&) { return make_error(ErrorCode::unavailable, "nobody answers"); };
+    if (check_space_) options.snapshot_interval = 1ms;
+    options.check_space = check_space_;
+    const auto unreachable = [](const auto&) { return make_error(ErrorCode::unavailable, "no voter responds"); };
     const auto counted = [this](const auto&) {
       ++channels_;
-      return make_error(ErrorCode::unavailable, "nobody answers");
+      return make_error(ErrorCode::unavailable, "no voter responds");
     };
-    return {{.disk = harness_.disk(), .clock = harness_.clock(), .log = log_, .maintenance = nobody, .channels = counted},
+    return {{.disk = harness_.disk(),
+             .clock = harness_.clock(),
+             .log = log_,
+             .maintenance = unreachable,
+             .channels = counted},
             std::move(options)};
   }
   std::string own() const { return client_url(settings_); }
@@ -59,111 +64,112 @@ class KeeperTest : public ::testing::Test {
   NullLogger log_;
   EtcdSettings settings_;
   const std::string other_ = "https://another.example:5379";
-  std::function<Result<void>(std::uint64_t)> room_;  // null: no snapshots
-  std::atomic<int> channels_ = 0;                    // opened: only snapshots do here
+  std::function<Result<void>(std::uint64_t)> check_space_;  // If null, snapshots are disabled.
+  std::atomic<int> channels_ = 0;                           // Counts opened channels; only snapshots open them here.
 };
 
-// Stopped, it would wait for ever for a seat that nobody can grant.
-TEST_F(KeeperTest, TheOnlyVoterStaysOneWhenItsDiskHasAnotherName) {
-  ASSERT_TRUE(keeper("now", {own()}).open());
+// If it were stopped, it would wait forever for a registration that no voter can grant.
+TEST_F(SupervisorTest, OnlyVoterKeepsItsDataWhenDiskNonceChanges) {
+  ASSERT_TRUE(supervisor("now", {own()}).open());
   EXPECT_TRUE(process().running());
   EXPECT_EQ(marker(), (EtcdMarker{.member = "7", .disk = "now", .cluster = "ours"}));
 }
 
-TEST_F(KeeperTest, WhereOthersVoteOneWithTheDataOfAnotherDiskIsStoppedAndNotStarted) {
-  ASSERT_TRUE(process().start(EtcdStart::again, {}));
+TEST_F(SupervisorTest, DataOfAnotherDiskStopsEtcdIfOtherVotersExist) {
+  ASSERT_TRUE(process().start(EtcdStart::restart, {}));
   for (int times = 0; times < 2; ++times) {
-    ASSERT_TRUE(keeper("now", {own(), other_}).open());
+    ASSERT_TRUE(supervisor("now", {own(), other_}).open());
     EXPECT_FALSE(process().running());
     EXPECT_EQ(marker().disk, "before");
   }
 }
 
-// Damaged data, a missing program, a port that is taken: the others are a quorum without it.
-TEST_F(KeeperTest, AnEtcdThatDoesNotStartEndsTheStartOnlyWhereItIsAlone) {
+// With damaged data, a missing binary or a port in use, the other voters still form a quorum.
+TEST_F(SupervisorTest, FailedEtcdStartIsFatalOnlyForTheOnlyVoter) {
   program("exit 1");
-  EXPECT_TRUE(keeper("before", {own(), other_}).open());
-  EXPECT_TRUE(keeper("before", {other_}).open());
-  const auto alone = keeper("before", {own()}).open();
+  EXPECT_TRUE(supervisor("before", {own(), other_}).open());
+  EXPECT_TRUE(supervisor("before", {other_}).open());
+  const auto alone = supervisor("before", {own()}).open();
   ASSERT_FALSE(alone);
   EXPECT_EQ(alone.error().code, ErrorCode::unavailable);
 }
 
-// A catalog whose view is being loaded anew: it gives no snapshots.
+// A catalog that provides no snapshots because its view is being reloaded.
 struct LoadingCatalog {
   LoadingCatalog() {
     const auto read = [this]() -> Result<std::unique_ptr<meta::sqlite::ReadTransaction>> {
       if (loading) return make_error(ErrorCode::unavailable, "the view is being loaded");
       return fixture.store->read();
     };
-    mute = catalog::Catalog::open(*fixture.store, read, fixture.view, fixture.clock, fixture.random, fixture.log).value();
+    unavailable_catalog =
+        catalog::Catalog::open(*fixture.store, read, fixture.view, fixture.clock, fixture.random, fixture.log).value();
     loading = true;
   }
   catalog::testing::Fixture fixture;
   bool loading = false;
-  std::unique_ptr<catalog::Catalog> mute;
+  std::unique_ptr<catalog::Catalog> unavailable_catalog;
 };
 
-io::Task<void> run(ManagedEtcd* keeper, io::TaskScope* scope, LoadingCatalog* metadata) {
-  keeper->run(*scope, *metadata->fixture.store, *metadata->mute, [](const auto&) {});
+io::Task<void> run(ManagedEtcd* supervisor, io::TaskScope* scope, LoadingCatalog* metadata) {
+  supervisor->run(*scope, *metadata->fixture.store, *metadata->unavailable_catalog, [](const auto&) {});
   co_return;
 }
 
-io::Task<void> await(std::function<bool()> holds) {
-  for (int tries = 0; !holds() && tries < 200; ++tries) {
+io::Task<void> await(std::function<bool()> condition) {
+  for (int tries = 0; !condition() && tries < 200; ++tries) {
     const auto slept = co_await io::sleep_for(50ms);
     if (!slept) co_return;
   }
 }
 
-TEST_F(KeeperTest, AnEtcdThatDidNotStartIsTriedAgainWhileTheNodeWaitsForItsQuorum) {
+TEST_F(SupervisorTest, FailedEtcdStartIsRetriedDuringNodeStartup) {
   program("exit 1");
-  ManagedEtcd minded = keeper("before", {own(), other_});
-  ASSERT_TRUE(minded.open());
+  ManagedEtcd managed = supervisor("before", {own(), other_});
+  ASSERT_TRUE(managed.open());
   program("while :; do sleep 1; done");
   io::TaskScope scope(harness_.executor());
   const auto begin = [](ManagedEtcd* one, io::TaskScope* in) -> io::Task<void> {
-    one->mind_start(*in);
+    one->supervise_during_startup(*in);
     co_return;
   };
-  harness_.run(begin(&minded, &scope));
+  harness_.run(begin(&managed, &scope));
   harness_.run(await([this] { return process().running().has_value(); }));
   EXPECT_TRUE(process().running());
   harness_.run(scope.close());
 }
 
-// It may be loading its view, which waits for the quorum, which waits for this very etcd.
-TEST_F(KeeperTest, AnEtcdThatEndedIsStartedAgainWhileTheCatalogGivesNothing) {
+// The catalog may be loading its view, which needs a quorum, which needs this etcd.
+TEST_F(SupervisorTest, ExitedEtcdIsRestartedWhileCatalogIsUnavailable) {
   LoadingCatalog metadata;
-  ManagedEtcd minded = keeper("before", {own(), other_});
+  ManagedEtcd managed = supervisor("before", {own(), other_});
   io::TaskScope scope(harness_.executor());
-  harness_.run(run(&minded, &scope, &metadata));
+  harness_.run(run(&managed, &scope, &metadata));
   harness_.run(await([this] { return process().running().has_value(); }));
   EXPECT_TRUE(process().running());
   harness_.run(scope.close());
-  minded.forget();
+  managed.detach();
 }
 
-// What fills the disk ends the etcd that it is a copy of.
-TEST_F(KeeperTest, NoSnapshotIsBegunWhereItHasNoRoom) {
+// A snapshot that fills the disk would crash the local etcd.
+TEST_F(SupervisorTest, SnapshotIsSkippedWithoutFreeSpace) {
   LoadingCatalog metadata;
-  std::atomic<int> asked = 0;
+  std::atomic<int> checks = 0;
   std::atomic<bool> full = true;
-  room_ = [&](std::uint64_t) -> Result<void> {
-    ++asked;
+  check_space_ = [&](std::uint64_t) -> Result<void> {
+    ++checks;
     return full ? Result<void>(make_error(ErrorCode::out_of_space, "full")) : Result<void>{};
   };
-  ManagedEtcd minded = keeper("before", {own(), other_});
+  ManagedEtcd managed = supervisor("before", {own(), other_});
   io::TaskScope scope(harness_.executor());
-  harness_.run(run(&minded, &scope, &metadata));
-  harness_.run(await([&] { return asked > 2; }));
-  EXPECT_GT(asked, 2);
+  harness_.run(run(&managed, &scope, &metadata));
+  harness_.run(await([&] { return checks > 2; }));
+  EXPECT_GT(checks, 2);
   EXPECT_EQ(channels_, 0);
   full = false;
   harness_.run(await([&] { return channels_ > 0; }));
   EXPECT_GT(channels_, 0);
   harness_.run(scope.close());
-  minded.forget();
+  managed.detach();
 }
 
 }  // namespace

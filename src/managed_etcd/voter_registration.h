@@ -1,11 +1,8 @@
-// Seats: who wants to be a voter of the managed etcd, and who may. One record seat/<node id>:
+// A voter registration records that a node wants to be a voter of the managed etcd, and how far it has got. Each node
+// has one record, seat/<node id>.
 //
-//   asked    the node wants a seat for this disk; what it had before under its name must go first (H3)
-//   granted  etcd knows a new member (a learner) for it; the node may start etcd, empty, as that member
-//   taken    the node has started it; only from here on it may be promoted
-//
-// A voter whose data is gone asks again and so gets a new member id; it never starts etcd under the old one. Values and
-// pure planners, carried out through Catalog::submit.
+// A voter that has lost its data registers again and receives a new member id. It never starts etcd under the old id
+// (H3). This file contains only values and pure planners, which run through Catalog::submit().
 #pragma once
 
 #include <optional>
@@ -16,30 +13,40 @@
 
 namespace hansa::managed_etcd {
 
-struct VoterRegistration : catalog::RecordBase {
-  std::string state;     // asked, granted, taken
-  std::string disk;      // nonce of the disk that wants it
-  std::string peer_url;  // of etcd on that machine
-  std::string client_url;
-  std::string member;   // etcd's member id, hexadecimal; from granted on
-  std::string initial;  // --initial-cluster of the start
-};
-struct Seat {
-  std::string node;
-  VoterRegistration record;
-  catalog::Revision mod = 0;
+enum class RegistrationState : std::uint8_t {
+  unknown,    // A state that this version does not recognize. It is never written.
+  requested,  // The node wants a voter on this disk. Any earlier member of the node must be removed first.
+  granted,    // etcd has a new learner for the node, which may now start etcd without data as that member.
+  started,    // The node has started the learner. Only now may the learner be promoted.
 };
 
-// etcd's member id as its own tools write it.
+struct VoterRegistration : catalog::RecordBase {
+  RegistrationState state = RegistrationState::unknown;
+  std::string disk;      // The nonce of the node's disk.
+  std::string peer_url;  // The URLs of the node's etcd.
+  std::string client_url;
+  std::string member;   // etcd's member id in hexadecimal; set once the registration is granted.
+  std::string initial;  // The value of --initial-cluster for the first start.
+};
+
+// A registration as read from the store.
+struct RegistrationEntry {
+  std::string node;
+  VoterRegistration record;
+  catalog::Revision mod = 0;  // The revision of its last modification.
+};
+
+// Formats an etcd member id in hexadecimal, as etcd's own tools do.
 std::string member_text(std::uint64_t id);
 
 std::string encode(const VoterRegistration& record);
-Result<VoterRegistration> decode_seat(std::string_view value);
-Result<std::vector<Seat>> read_seats(catalog::Snapshot& view);
-Result<std::optional<Seat>> read_seat(catalog::Snapshot& view, const std::string& node);
+Result<VoterRegistration> decode_registration(std::string_view value);
+Result<std::vector<RegistrationEntry>> read_registrations(catalog::Snapshot& view);
+Result<std::optional<RegistrationEntry>> read_registration(catalog::Snapshot& view, const std::string& node);
 
-// Puts seat/<node> as it is to be, if it still stands at `mod` (0: absent). conflict otherwise.
-Result<catalog::Plan> plan_seat(const catalog::Planning& planning, const std::string& node, VoterRegistration record,
-                                catalog::Revision mod);
+// Plans writing the registration of `node`. Fails with ErrorCode::conflict unless the record's modification revision is
+// still `mod`, where 0 means that it does not exist.
+Result<catalog::Plan> plan_registration(const catalog::Planning& planning, const std::string& node,
+                                        VoterRegistration record, catalog::Revision mod);
 
 }  // namespace hansa::managed_etcd

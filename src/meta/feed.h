@@ -1,5 +1,8 @@
-// Feed: the newest change sets of a store and who follows them. Thread-safe; listeners run under its lock, in order, so
-// that ending a subscription waits for its last call.
+// Feed keeps the most recent change sets of a store and delivers new ones to subscribers. It implements
+// MetadataStore::follow().
+//
+// Thread safety: all methods are thread-safe. Listeners run in revision order while the lock is held, so ending a
+// subscription waits for a call in progress.
 #pragma once
 
 #include <deque>
@@ -8,20 +11,22 @@
 #include <memory>
 #include <string>
 
-#include "meta/store.h"
 #include "base/mutex.h"
+#include "meta/store.h"
 
 namespace hansa::meta {
 
-// Followers begin at a view's newest revision, so what a feed keeps need only bridge the moment in which they do.
+// Subscribers start at the newest revision of a snapshot, so the history only has to cover the short time between
+// taking the snapshot and subscribing.
 inline constexpr std::size_t default_history = 10'000;  // change sets
 inline constexpr std::size_t default_history_bytes = 4UL * 1024 * 1024;
 
 class Feed : public std::enable_shared_from_this<Feed> {
  public:
-  // What is kept for followers that begin in the past: so many change sets, as far as they take no more than `bytes`.
+  // Keeps at most `limit` change sets and `limit_bytes` bytes for subscribers that start at an earlier revision.
   Feed(std::size_t limit, std::size_t limit_bytes) : limit_(limit), limit_bytes_(limit_bytes) {}
 
+  // Delivers `changes` to all listeners and appends it to the history.
   void publish(ChangeSet changes) {
     const MutexLock guard(mutex_);
     for (auto& [id, listener] : listeners_) listener(changes);
@@ -34,12 +39,13 @@ class Feed : public std::enable_shared_from_this<Feed> {
       history_.pop_front();
     }
   }
+  // Sets the revision that the store has when it is opened.
   void start_at(Revision revision) {
     const MutexLock guard(mutex_);
     before_ = newest_ = revision;
   }
-  // The store was read anew: listeners hear what that changed, and the history begins after it. Its revision may be
-  // lower than the last.
+  // Clears the history after the store was reloaded, and delivers the differences to all listeners. The new revision
+  // may be lower than the previous one.
   void restart(const ChangeSet& changes) {
     const MutexLock guard(mutex_);
     history_.clear();
@@ -54,13 +60,13 @@ class Feed : public std::enable_shared_from_this<Feed> {
     return newest_;
   }
 
-  // range: `from` is outside what is kept.
+  // Replays the history after `from` to `listener` and subscribes it. Fails with ErrorCode::range if `from` is outside
+  // the history.
   Result<std::unique_ptr<Subscription>> follow(Revision from, std::function<void(const ChangeSet&)> listener) {
     const MutexLock guard(mutex_);
     if (from < before_ || from > newest_) {
-      return make_error(ErrorCode::range, "revision " + std::to_string(from) +
-                                              " is outside the history that is kept (" + std::to_string(before_) +
-                                              " to " + std::to_string(newest_) + ")");
+      return make_error(ErrorCode::range, "revision " + std::to_string(from) + " is outside the retained history (" +
+                                              std::to_string(before_) + " to " + std::to_string(newest_) + ")");
     }
     for (const auto& changes : history_) {
       if (changes.revision > from) listener(changes);
@@ -91,13 +97,13 @@ class Feed : public std::enable_shared_from_this<Feed> {
 
   std::size_t limit_;
   std::size_t limit_bytes_;
-  std::size_t bytes_ = 0;
   Mutex mutex_;
-  std::map<std::size_t, std::function<void(const ChangeSet&)>> listeners_;
-  std::size_t last_id_ = 0;
-  std::deque<ChangeSet> history_;
-  Revision before_ = 0;  // of the last change set that is not kept any more
-  Revision newest_ = 0;
+  std::size_t bytes_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::map<std::size_t, std::function<void(const ChangeSet&)>> listeners_ HANSA_GUARDED_BY(mutex_);
+  std::size_t last_id_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::deque<ChangeSet> history_ HANSA_GUARDED_BY(mutex_);
+  Revision before_ HANSA_GUARDED_BY(mutex_) = 0;  // The history starts after this revision.
+  Revision newest_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace hansa::meta

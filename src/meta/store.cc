@@ -6,8 +6,8 @@
 namespace hansa::meta {
 namespace {
 
-Error over_limit(std::string_view what, std::size_t have, std::size_t limit) {
-  return make_error(ErrorCode::invalid, "a commit has " + std::to_string(have) + " " + std::string(what) +
+Error over_limit(std::string_view what, std::size_t actual, std::size_t limit) {
+  return make_error(ErrorCode::invalid, "a commit has " + std::to_string(actual) + " " + std::string(what) +
                                             "; the limit is " + std::to_string(limit));
 }
 
@@ -15,7 +15,7 @@ Result<void> check_keys(std::vector<std::string_view> written) {
   for (const auto key : written) {
     if (key.empty()) return make_error(ErrorCode::invalid, "a commit writes an empty key");
     if (key.size() > max_key_bytes) return over_limit("bytes in a key", key.size(), max_key_bytes);
-    if (key == head_key) return make_error(ErrorCode::invalid, "the key \"head\" belongs to the store");
+    if (key == head_key) return make_error(ErrorCode::invalid, "a commit must not write the reserved key \"head\"");
   }
   std::ranges::sort(written);
   const auto twice = std::ranges::adjacent_find(written);
@@ -23,8 +23,8 @@ Result<void> check_keys(std::vector<std::string_view> written) {
   return make_error(ErrorCode::invalid, "a commit writes the key \"" + std::string(*twice) + "\" twice");
 }
 
-// The id stands inside JSON text unescaped.
-bool plain(std::string_view operation) {
+// The operation id is embedded in JSON without escaping.
+bool is_valid_operation_id(std::string_view operation) {
   return !operation.empty() && std::ranges::none_of(operation, [](char c) {
     return c == '"' || c == '\\' || static_cast<unsigned char>(c) < 0x20;
   });
@@ -33,7 +33,7 @@ bool plain(std::string_view operation) {
 }  // namespace
 
 Result<void> check_limits(const Commit& commit) {
-  const std::size_t writes = commit.puts.size() + commit.deletes.size() + 1;  // one is `head`
+  const std::size_t writes = commit.puts.size() + commit.deletes.size() + 1;  // The store adds `head`.
   if (commit.compares.size() > max_compares) return over_limit("compares", commit.compares.size(), max_compares);
   if (writes > max_writes) return over_limit("writes", writes, max_writes);
   std::size_t bytes = 0;
@@ -49,7 +49,7 @@ Result<void> check_limits(const Commit& commit) {
   for (const auto& compare : commit.compares) bytes += compare.key.size();
   if (bytes > max_commit_bytes) return over_limit("bytes", bytes, max_commit_bytes);
   HANSA_CHECK(check_keys(std::move(written)));
-  if (plain(commit.operation)) return {};
+  if (is_valid_operation_id(commit.operation)) return {};
   return make_error(ErrorCode::invalid, "a commit needs an operation id without quotes and control characters");
 }
 

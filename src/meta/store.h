@@ -1,10 +1,11 @@
-// MetadataStore: ordered keys with revisions and compare-and-commit: the metadata plane's one truth (DESIGN.md 5.1).
+// MetadataStore is an ordered key-value store with revisions and compare-and-commit transactions. It is the source of
+// truth for all metadata. A single node uses SQLite and a cluster uses etcd. See docs/design/metadata.md.
 //
-// Every commit is one revision. A key has a *create* revision (when it last came into being), a *mod* revision (its
-// last change) and a *version* (changes since it was created). The store itself puts the key `head` in every commit:
-// {"op": operation id, "n": number of other keys changed}; callers never write it.
+// Every commit creates one revision. As in etcd, a key has a create revision (when it was last created), a mod revision
+// (when it was last changed) and a version (the number of writes since it was created). The store adds the key `head`
+// to every commit, with the value {"op": operation id, "n": number of other keys changed}. Callers never write `head`.
 //
-// Thread rule: every method may be called from any executor's thread; results come back on the caller's.
+// Thread safety: every method may be called from any executor. Results are delivered on the caller's executor.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +21,12 @@
 
 namespace hansa::meta {
 
-using Revision = std::uint64_t;  // 0: before everything; as a compare: "absent"
+using Revision = std::uint64_t;  // Revision 0 precedes all commits. In a Compare it means that the key is absent.
 
 inline constexpr std::string_view head_key = "head";
 
-// Limits of one commit (etcd's, kept everywhere so that one node and a cluster run the same plans).
+// Limits of one commit. They come from etcd and apply to every store, so that a single node and a cluster run the same
+// plans.
 inline constexpr std::size_t max_compares = 120;
 inline constexpr std::size_t max_writes = 120;
 inline constexpr std::size_t max_commit_bytes = 512 * 1024;
@@ -38,14 +40,15 @@ struct KeyValue {
   std::uint64_t version = 0;
 };
 
+// A precondition of a commit: the mod or create revision of `key` must equal `equals`.
 struct Compare {
   enum class Field : std::uint8_t { mod, create };
   std::string key;
-  Revision equals = 0;  // 0: the key is absent
+  Revision equals = 0;  // 0 requires the key to be absent.
   Field field = Field::mod;
 };
 
-using LeaseId = std::uint64_t;  // 0: none
+using LeaseId = std::uint64_t;  // 0 means no lease.
 
 struct Put {
   std::string key;
@@ -53,59 +56,66 @@ struct Put {
   LeaseId lease = 0;
 };
 
-// All compares hold and everything is written at one revision, or nothing happens. A key is written once.
+// An atomic transaction. If all compares hold, all writes are applied at one revision. Otherwise nothing is written.
+// Each key may be written only once.
 struct Commit {
-  std::string operation;  // unique id; stands in `head` and, by the caller's hand, in the values
+  std::string operation;  // A unique id. The store records it in `head`, and callers also embed it in the values.
   std::vector<Compare> compares;
   std::vector<Put> puts;
-  std::vector<std::string> deletes;  // an absent key is no change
+  std::vector<std::string> deletes;  // Deleting an absent key does not count as a change.
 };
 
 enum class CommitStatus : std::uint8_t {
-  committed,  // durable and visible
-  conflict,   // a compare did not hold; nothing happened
-  unknown,    // it happened or not, or still may: submit the identical commit again to learn (design review, H8)
+  committed,  // The commit is durable and visible.
+  conflict,   // A compare failed and nothing was written.
+  unknown,    // The commit may have been applied, or may still be. Submit the identical commit again to find out (H8).
 };
 
 struct CommitOutcome {
   CommitStatus status = CommitStatus::unknown;
-  Revision revision = 0;  // of the commit, when committed
+  Revision revision = 0;  // The revision of the commit, if the status is `committed`.
 };
 
 struct Change {
-  KeyValue now;  // value empty and version 0 for a delete
+  KeyValue now;  // The key after the change. For a delete, the value is empty and the version is 0.
   bool deleted = false;
 };
 
-// What one revision changed, in key order, `head` included.
+// The changes of one revision in key order, including `head`.
 struct ChangeSet {
   Revision revision = 0;
   std::vector<Change> changes;
-  // The store was read anew, and more changed than is told: whoever follows it looks at what it needs again.
+  // True if the store was reloaded and `changes` is incomplete. The subscriber must read the keys it needs again.
   bool more = false;
 };
 
-// For implementations. Refuses commits over the limits, keys written twice, and writes of `head`.
+// Helpers for implementations of MetadataStore.
+//
+// Fails with ErrorCode::invalid if the commit exceeds a limit, writes a key twice, writes `head` or has no valid
+// operation id.
 Result<void> check_limits(const Commit& commit);
-// The value of `head`.
+// Encodes the value of `head`.
 std::string head_value(std::string_view operation, std::size_t changes);
-// And what it says.
+// Decode the operation id and the number of changed keys from a value of `head`.
 std::string head_operation(std::string_view value);
 std::size_t head_changes(std::string_view value);
 
-// A consistent picture at one revision. Short-lived: it pins resources of the store. Use from one thread, do not hold
-// across a suspension.
+// A consistent read-only state of the store at one revision. A snapshot pins resources of the store, so keep it only
+// briefly.
+//
+// Thread safety: use it from one thread, and do not hold it across a co_await.
 class Snapshot {
  public:
   virtual ~Snapshot() = default;
   virtual Revision revision() const = 0;
-  virtual Result<std::unique_ptr<KeyValue>> get(std::string_view key) = 0;  // null: absent
-  // Keys that start with `prefix` and are greater than `after` (all when empty), in byte order, at most `limit`.
+  virtual Result<std::unique_ptr<KeyValue>> get(std::string_view key) = 0;  // Returns null if the key is absent.
+  // Returns at most `limit` keys that start with `prefix` and are greater than `after`, in byte order. An empty `after`
+  // starts at the first key.
   virtual Result<std::vector<KeyValue>> range(std::string_view prefix, std::string_view after, std::size_t limit) = 0;
 };
 
-// Keeps a lease alive until dropped; its keys vanish a TTL after the last sign of life. Liveness and leadership only,
-// never safety.
+// Keeps a lease alive until it is destroyed. The store deletes the keys attached to the lease one TTL after the last
+// renewal. Leases are used for liveness and leadership only. Safety never depends on them.
 class Lease {
  public:
   virtual ~Lease() = default;
@@ -113,33 +123,39 @@ class Lease {
   virtual bool alive() const = 0;
 };
 
-// Ends the subscription when destroyed; no call of the listener is under way after that.
+// Ends the subscription when it is destroyed. After the destructor returns, no call of the listener is in progress.
 class Subscription {
  public:
   virtual ~Subscription() = default;
 };
 
-// What a barrier vouches for.
-struct Fence {
+// The result of a successful MetadataStore::barrier().
+struct BarrierResult {
+  // Later snapshots show at least this revision.
   Revision revision = 0;
-  // All that were answered at once have the same number: what one of them then reads in a snapshot serves the others as
-  // well as a look of their own. 0: this answer was for one alone.
+  // Identifies the batch of barrier calls that completed together. Callers in one batch may share the results of
+  // lookups that they make afterwards. 0 means that the call was not batched.
   std::uint64_t round = 0;
 };
 
 class MetadataStore {
  public:
   virtual ~MetadataStore() = default;
+  // Returns a snapshot of the local state. In a cluster it may be stale unless barrier() was called first.
   virtual Result<std::unique_ptr<Snapshot>> snapshot() = 0;
-  // Linearizable fence: a snapshot taken after it completes shows every commit that was acknowledged before it began.
-  virtual io::Task<Result<Fence>> barrier() = 0;
-  // Errors (nothing happened): invalid for a commit over the limits, unavailable, too_many waiting; and out_of_space,
-  // after which a barrier must tell: etcd has carried some of those out that it answers so.
+  // Makes the next read linearizable: a snapshot taken after the barrier completes shows every commit that was
+  // acknowledged before the barrier began.
+  virtual io::Task<Result<BarrierResult>> barrier() = 0;
+  // Applies `commit` atomically. Nothing was written if it fails with ErrorCode::invalid (a limit is exceeded),
+  // unavailable or too_many (too many callers are waiting). After ErrorCode::out_of_space the caller must pass a
+  // barrier and check, because etcd sometimes applies a transaction and still returns that error.
   virtual io::Task<Result<CommitOutcome>> commit(Commit commit) = 0;
-  // Calls `listener` with every ChangeSet after `from`, in order, on a thread of the store: it must be quick and must
-  // not call the store. range error when `from` is older than the history that is kept: read everything anew.
+  // Calls `listener` with every ChangeSet after revision `from`, in order. The listener runs on a thread of the store,
+  // so it must be quick and must not call the store. Fails with ErrorCode::range if `from` is older than the retained
+  // history. The caller must then read everything again.
   virtual Result<std::unique_ptr<Subscription>> follow(Revision from,
                                                        std::function<void(const ChangeSet&)> listener) = 0;
+  // Grants a lease that is renewed in the background.
   virtual io::Task<Result<std::unique_ptr<Lease>>> lease(io::Duration ttl) = 0;
 };
 

@@ -15,6 +15,9 @@ namespace hansa::metrics {
 void Counter::add(double value) const {
   impl_->Increment(value);
 }
+void Counter::advance_to(double total) const {
+  if (const double missing = total - impl_->Value(); missing > 0) impl_->Increment(missing);
+}
 void Gauge::set(double value) const {
   impl_->Set(value);
 }
@@ -27,14 +30,14 @@ void Summary::observe(double value) const {
 }
 
 struct Registry::Impl {
-  prometheus::Registry registry;  // the same family and labels added again give the same metric
+  prometheus::Registry registry;  // Returns the existing metric if it is added again.
   struct SummaryFamily {
     std::string help;
     std::map<Labels, Summary::Cell> cells;
   };
   Mutex mutex;
-  std::map<std::string, SummaryFamily> summaries;  // by name
-  std::vector<std::function<void()>> refreshes;
+  std::map<std::string, SummaryFamily> summaries HANSA_GUARDED_BY(mutex);  // By name.
+  std::vector<std::function<void()>> refreshes HANSA_GUARDED_BY(mutex);
 };
 
 namespace {

@@ -1,8 +1,10 @@
-// Metrics: counters, gauges and histograms, and their Prometheus text form. Owned by the server; nothing global.
+// Counters, gauges, histograms and summaries, and their Prometheus text format. There is no global state.
 //
-// Names and labels are zot's where zot has them (zot_...), else hansa_.... On the hot path keep the small handles that
-// the constructors return: adding to one is an atomic operation, looking one up takes a lock. Thread-safe throughout.
-// Labels that come from clients (repository names) are capped: see PerRepository.
+// Metrics that zot also has keep zot's names and labels (zot_...). The others are named hansa_.... Repository names
+// come from clients, so PerRepository caps the number of such labels.
+//
+// Thread safety: all methods are thread-safe unless noted. Updating a metric is an atomic operation, but looking one up
+// takes a lock, so hot paths should keep the handle.
 #pragma once
 
 #include <array>
@@ -26,15 +28,17 @@ class Histogram;
 
 namespace hansa::metrics {
 
-inline constexpr std::size_t max_repository_labels = 1000;  // further repositories share the label "_other"
+inline constexpr std::size_t max_repository_labels = 1000;  // Further repositories share the label "_other".
 
 using Labels = std::map<std::string, std::string>;
 
-// Handles; copyable, valid as long as the Registry that made them.
+// Counter, Gauge, Histogram and Summary are copyable handles that stay valid as long as their Registry.
 class Counter {
  public:
   explicit Counter(prometheus::Counter& impl) : impl_(&impl) {}
   void add(double value = 1) const;
+  // Raises the counter to `total`, to mirror a count that is kept elsewhere. Calls must not run concurrently.
+  void advance_to(double total) const;
 
  private:
   prometheus::Counter* impl_;
@@ -55,8 +59,8 @@ class Histogram {
  private:
   prometheus::Histogram* impl_;
 };
-// Count and sum, no quantiles. Not the library's: that one keeps samples for quantiles also where none are wanted,
-// which was a seventh of the CPU of a manifest GET.
+// A summary with count and sum only. The library's summary keeps samples even without quantiles, which cost a seventh
+// of the CPU time of a manifest GET.
 class Summary {
  public:
   struct Cell {
@@ -74,15 +78,17 @@ class Registry {
  public:
   Registry();
   ~Registry();
-  // The same name and labels give the same metric. `name` must be valid for Prometheus, and of one type.
+  // Return the metric with this name and labels, creating it if needed. `name` must be a valid Prometheus name and must
+  // always be used with the same type.
   Counter counter(const std::string& name, const std::string& help, const Labels& labels = {});
   Gauge gauge(const std::string& name, const std::string& help, const Labels& labels = {});
   Histogram histogram(const std::string& name, const std::string& help, const Labels& labels,
                       const std::vector<double>& buckets);
   Summary summary(const std::string& name, const std::string& help, const Labels& labels = {});
-  // Called before each rendering, on the scraping thread: sets gauges from what is cheap to ask.
+  // Registers a cheap callback that updates metrics before each render(), on the rendering thread. Callbacks never run
+  // concurrently.
   void before_scrape(std::function<void()> refresh);
-  // Text exposition format 0.0.4.
+  // Returns all metrics in the text exposition format 0.0.4.
   std::string render();
 
  private:
@@ -92,7 +98,7 @@ class Registry {
 
 inline constexpr std::string_view text_format = "text/plain; version=0.0.4; charset=utf-8";
 
-// One metric per repository, at most max_repository_labels of them; the others count together.
+// Keeps one metric per repository. Repositories beyond max_repository_labels share one metric.
 template <class Metric>
 class PerRepository {
  public:
@@ -113,7 +119,7 @@ class PerRepository {
   const Make make_;
   const std::string other_ = "_other";
   std::shared_mutex mutex_;
-  std::unordered_map<std::string, Metric> known_;  // looked up only
+  std::unordered_map<std::string, Metric> known_;  // Never iterated.
 };
 
 }  // namespace hansa::metrics

@@ -60,18 +60,18 @@ TEST(ServerMetrics, NodeNumbersAreReadAtEachScrape) {
   EXPECT_TRUE(has_line(metrics.render(), "hansa_ready 1"));
 }
 
-TEST(ServerMetrics, ASingleNodeShowsOneMemberAndNothingOfASharedStore) {
+TEST(ServerMetrics, SingleNodeOmitsClusterMetrics) {
   ServerMetrics metrics(build());
-  metrics.set_source([] { return NodeNumbers{.ready = true, .copies = {.missing = 2}}; });
+  metrics.set_source([] { return NodeNumbers{.ready = true, .replication = {.missing = 2}}; });
   const std::string text = metrics.render();
   EXPECT_TRUE(has_line(text, "hansa_members 1")) << text;
-  EXPECT_TRUE(has_line(text, "hansa_missing_blobs 2")) << "which nobody fetches";
+  EXPECT_TRUE(has_line(text, "hansa_missing_blobs 2")) << "a single node reports missing blobs too";
   EXPECT_TRUE(has_line(text, "hansa_members_alive 1"));
   EXPECT_EQ(text.find("hansa_metadata"), std::string::npos);
   EXPECT_EQ(text.find("hansa_view"), std::string::npos);
 }
 
-TEST(ServerMetrics, AMemberShowsItsClusterItsStoreAndItsView) {
+TEST(ServerMetrics, MemberReportsClusterMetrics) {
   ServerMetrics metrics(build());
   NodeNumbers numbers{.ready = true, .members = 3, .members_alive = 2, .redirects = 12};
   numbers.metadata = MetadataNumbers{.reachable = true,
@@ -84,13 +84,13 @@ TEST(ServerMetrics, AMemberShowsItsClusterItsStoreAndItsView) {
                                      .resyncs = 9,
                                      .view_differences = 10,
                                      .size = 11};
-  numbers.copies = {.missing = 13,
-                    .missing_bytes = 14,
-                    .left_out = 15,
-                    .filled = 16,
-                    .filled_bytes = 17,
-                    .fetched = 18,
-                    .fetched_bytes = 19};
+  numbers.replication = {.missing = 13,
+                         .missing_bytes = 14,
+                         .exceptions = 15,
+                         .backfilled = 16,
+                         .backfilled_bytes = 17,
+                         .fetched = 18,
+                         .fetched_bytes = 19};
   metrics.set_source([&] { return numbers; });
   const std::string text = metrics.render();
   for (const char* line : {"hansa_members 3",
@@ -98,28 +98,38 @@ TEST(ServerMetrics, AMemberShowsItsClusterItsStoreAndItsView) {
                            "hansa_metadata_reachable 1",
                            "hansa_metadata_alarm 1",
                            "hansa_view_lag_revisions 4",
-                           "hansa_metadata_barriers 50",
-                           "hansa_metadata_barrier_reads 6",
-                           "hansa_metadata_commits 7",
-                           "hansa_metadata_unknown_commits 8",
-                           "hansa_view_resyncs 9",
-                           "hansa_redirects 12",
-                           "hansa_view_differences 10",
+                           "hansa_metadata_barriers_total 50",
+                           "hansa_metadata_barrier_reads_total 6",
+                           "hansa_metadata_commits_total 7",
+                           "hansa_metadata_unknown_commits_total 8",
+                           "hansa_view_resyncs_total 9",
+                           "hansa_redirects_total 12",
+                           "hansa_view_differences_total 10",
                            "hansa_metadata_size_bytes 11",
                            "hansa_missing_blobs 13",
                            "hansa_missing_bytes 14",
-                           "hansa_left_out_blobs 15",
-                           "hansa_filled_blobs 16",
-                           "hansa_filled_bytes 17",
-                           "hansa_fetched_blobs 18",
-                           "hansa_fetched_bytes 19"}) {
+                           "hansa_watermark_exceptions 15",
+                           "hansa_backfilled_blobs_total 16",
+                           "hansa_backfilled_bytes_total 17",
+                           "hansa_fetched_blobs_total 18",
+                           "hansa_fetched_bytes_total 19"}) {
     EXPECT_TRUE(has_line(text, line)) << line << "\n" << text;
   }
   numbers.metadata->alarm = false;
   EXPECT_TRUE(has_line(metrics.render(), "hansa_metadata_alarm 0"));
 }
 
-TEST(ServerMetrics, NothingIsLostBetweenThreads) {
+TEST(ServerMetrics, CumulativeCountsAreCounters) {
+  ServerMetrics metrics(build());
+  std::uint64_t swept = 3;
+  metrics.set_source([&] { return NodeNumbers{.swept_blobs = swept}; });
+  EXPECT_TRUE(has_line(metrics.render(), "# TYPE hansa_swept_blobs_total counter"));
+  EXPECT_TRUE(has_line(metrics.render(), "hansa_swept_blobs_total 3"));
+  swept = 5;
+  EXPECT_TRUE(has_line(metrics.render(), "hansa_swept_blobs_total 5"));
+}
+
+TEST(ServerMetrics, CountsConcurrentUpdates) {
   ServerMetrics metrics(build());
   const auto work = [&] {
     for (int i = 0; i < 1000; ++i) {

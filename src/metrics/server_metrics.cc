@@ -5,10 +5,10 @@
 namespace hansa::metrics {
 namespace {
 
-// The last one stands for all others, so that clients cannot make labels.
+// "OTHER" covers all remaining methods, so that clients cannot create labels.
 constexpr std::array<std::string_view, 8> method_names = {"GET",   "HEAD",   "POST",    "PUT",
                                                           "PATCH", "DELETE", "OPTIONS", "OTHER"};
-const std::vector<double> method_buckets = {0.05, 0.5, 1, 5, 30, 60, 600};  // seconds; zot's
+const std::vector<double> method_buckets = {0.05, 0.5, 1, 5, 30, 60, 600};  // Seconds, as in zot.
 
 std::size_t index_of(std::string_view method) {
   const auto found = std::ranges::find(method_names, method);
@@ -19,28 +19,31 @@ std::size_t index_of(std::string_view method) {
 
 ServerMetrics::ServerMetrics(const BuildInfo& build)
     : repository_latency_([this](const Labels& labels) {
-        return registry_.summary("zot_http_repo_latency_seconds", "Latency of serving requests of one repository",
-                                 labels);
+        return registry_.summary("zot_http_repo_latency_seconds", "Request latency in seconds, by repository", labels);
       }),
       downloads_([this](const Labels& labels) {
-        return registry_.counter("zot_repo_downloads_total", "Manifests read", labels);
+        return registry_.counter("zot_repo_downloads_total", "Manifests pulled, by repository", labels);
       }),
       uploads_([this](const Labels& labels) {
-        return registry_.counter("zot_repo_uploads_total", "Manifests pushed", labels);
+        return registry_.counter("zot_repo_uploads_total", "Manifests pushed, by repository", labels);
       }),
-      sent_(registry_.counter("hansa_blob_sent_bytes_total", "Blob bytes handed to the network")),
-      received_(registry_.counter("hansa_body_received_bytes_total", "Bytes of request bodies read")),
-      stale_answers_(registry_.counter("hansa_stale_answers_total", "Answers given from the view without a quorum")) {
-  registry_.gauge("zot_up", "Whether the server answers").set(1);
+      sent_(registry_.counter("hansa_blob_sent_bytes_total", "Blob bytes sent to clients")),
+      received_(registry_.counter("hansa_body_received_bytes_total", "Request body bytes received from clients")),
+      stale_answers_(
+          registry_.counter("hansa_stale_answers_total",
+                            "Responses served from possibly outdated local metadata because etcd had no quorum")) {
+  registry_.gauge("zot_up", "Always 1 while the server runs").set(1);
   registry_
-      .gauge("zot_info", "The build, as labels; always 0",
+      .gauge("zot_info", "Build information in the labels; the value is always 0",
              {{"commit", build.commit}, {"binaryType", "hansa"}, {"goVersion", ""}, {"version", build.spec_version}})
       .set(0);
   registry_
-      .gauge("hansa_info", "The build, as labels; always 1", {{"version", build.version}, {"commit", build.commit}})
+      .gauge("hansa_info", "Build information in the labels; the value is always 1",
+             {{"version", build.version}, {"commit", build.commit}})
       .set(1);
   for (const auto name : method_names) {
-    latencies_.push_back(registry_.histogram("zot_http_method_latency_seconds", "Latency of serving requests",
+    latencies_.push_back(registry_.histogram("zot_http_method_latency_seconds",
+                                             "Request latency in seconds, by HTTP method",
                                              {{"method", std::string(name)}}, method_buckets));
   }
 }
@@ -48,13 +51,13 @@ ServerMetrics::ServerMetrics(const BuildInfo& build)
 Counter ServerMetrics::requests_of(std::size_t method, int status) {
   auto& slot = requests_[method][static_cast<std::size_t>(status)];
   if (const Counter* known = slot.load(std::memory_order_acquire)) return *known;
-  const MutexLock lock(making_);
+  const MutexLock lock(mutex_);
   if (const Counter* known = slot.load(std::memory_order_acquire)) return *known;
-  made_.push_back(std::make_unique<Counter>(
-      registry_.counter("zot_http_requests_total", "Answered HTTP requests",
+  request_counters_.push_back(std::make_unique<Counter>(
+      registry_.counter("zot_http_requests_total", "HTTP requests completed, by method and status code",
                         {{"method", std::string(method_names[method])}, {"code", std::to_string(status)}})));
-  slot.store(made_.back().get(), std::memory_order_release);
-  return *made_.back();
+  slot.store(request_counters_.back().get(), std::memory_order_release);
+  return *request_counters_.back();
 }
 
 void ServerMetrics::request(std::string_view method, int status, double seconds, const std::string& repository) {
@@ -73,86 +76,79 @@ void ServerMetrics::upload(const std::string& repository) {
   uploads_.of(repository).add();
 }
 
-void ServerMetrics::set_members(const NodeNumbers& now) {
-  const auto set = [this](const std::string& name, const std::string& help, std::uint64_t value) {
-    registry_.gauge(name, help).set(static_cast<double>(value));
-  };
-  set("hansa_members", "Members of the cluster", now.members);
-  set("hansa_members_alive", "Members that give a sign of life", now.members_alive);
-  set("hansa_missing_blobs", "Blobs that images need and this node lacks; of a single node: as the last scrub found",
-      now.copies.missing);
-  if (!now.metadata) return;
-  set("hansa_redirects", "Blob requests sent to another member since the start", now.redirects);
-  const CopyNumbers& copies = now.copies;
-  set("hansa_missing_bytes", "Bytes of those blobs", copies.missing_bytes);
-  set("hansa_left_out_blobs", "Those among them that nobody could give yet", copies.left_out);
-  set("hansa_filled_blobs", "Blobs fetched for the own disk since the start", copies.filled);
-  set("hansa_filled_bytes", "Bytes of those blobs", copies.filled_bytes);
-  set("hansa_fetched_blobs", "All blobs fetched from members since the start", copies.fetched);
-  set("hansa_fetched_bytes", "Bytes of those blobs", copies.fetched_bytes);
+void ServerMetrics::set_gauge(const std::string& name, std::uint64_t value, const std::string& help) {
+  registry_.gauge(name, help).set(static_cast<double>(value));
+}
+
+void ServerMetrics::set_counter(const std::string& name, std::uint64_t total, const std::string& help) {
+  registry_.counter(name, help).advance_to(static_cast<double>(total));
+}
+
+void ServerMetrics::export_node(const NodeNumbers& now) {
+  set_gauge("hansa_ready", now.ready ? 1 : 0, "1 if the node is ready to serve requests, otherwise 0");
+  set_gauge("hansa_uploads", now.uploads, "Open upload sessions");
+  set_counter("hansa_uploads_refused_total", now.uploads_refused, "Uploads refused because a limit was reached");
+  set_counter("hansa_uploads_refused_per_client_total", now.uploads_refused_clients,
+              "Uploads refused because a user or address reached its per-client limit");
+  set_gauge("hansa_repositories", now.repositories, "Repositories in the registry");
+  set_gauge("hansa_manifests", now.manifests, "Manifests in the registry");
+  set_counter("hansa_swept_blobs_total", now.swept_blobs, "Blobs removed by garbage collection");
+  set_counter("hansa_expired_tags_total", now.expired_tags, "Tags removed by retention policies");
+  set_counter("hansa_corrupt_blobs_total", now.corrupt_blobs, "Blobs found to be corrupt or unreadable");
+  set_counter("hansa_scrubbed_bytes_total", now.scrubbed_bytes, "Blob bytes verified by scrubs");
+  set_gauge("hansa_seconds_since_scrub", now.since_scrub,
+            "Seconds since the last complete scrub, or since startup if there was none");
+  set_gauge("hansa_disk_total_bytes", now.disk_total, "Size of the data directory's file system in bytes");
+  set_gauge("hansa_disk_available_bytes", now.disk_available, "Free bytes on the data directory's file system");
+  set_gauge("hansa_connections", now.connections, "Open client connections");
+  set_counter("hansa_connections_accepted_total", now.connections_accepted, "Client connections accepted");
+  set_counter("hansa_connections_refused_total", now.connections_refused,
+              "Client connections refused because a limit was reached");
+  set_counter("hansa_connections_refused_per_client_total", now.connections_refused_clients,
+              "Client connections refused because an address reached its per-client limit");
+  set_gauge("hansa_members", now.members, "Members of the cluster; 1 on a single node");
+  set_gauge("hansa_members_alive", now.members_alive,
+            "Members with a valid liveness lease; not updated while etcd is unreachable");
+  set_gauge("hansa_missing_blobs", now.replication.missing,
+            "Referenced blobs that this node does not have; on a single node, as of the last scrub");
+  if (now.metadata) export_cluster(now);
+}
+
+void ServerMetrics::export_cluster(const NodeNumbers& now) {
+  set_counter("hansa_redirects_total", now.redirects, "Blob requests redirected to another member");
+  const ReplicationNumbers& blobs = now.replication;
+  set_gauge("hansa_missing_bytes", blobs.missing_bytes,
+            "Size in bytes of the referenced blobs that this member does not have");
+  set_gauge("hansa_watermark_exceptions", blobs.exceptions,
+            "Referenced blobs that this member lacks and no other member could supply yet");
+  set_counter("hansa_backfilled_blobs_total", blobs.backfilled,
+              "Blobs fetched from other members by background replication");
+  set_counter("hansa_backfilled_bytes_total", blobs.backfilled_bytes,
+              "Bytes fetched from other members by background replication");
+  set_counter("hansa_fetched_blobs_total", blobs.fetched, "Blobs fetched from other members for any reason");
+  set_counter("hansa_fetched_bytes_total", blobs.fetched_bytes, "Blob bytes fetched from other members for any reason");
   const MetadataNumbers& store = *now.metadata;
-  set("hansa_metadata_reachable", "1 when the metadata store answered last", store.reachable ? 1 : 0);
-  set("hansa_metadata_alarm", "1 while an alarm about the metadata store stands", store.alarm ? 1 : 0);
-  set("hansa_metadata_size_bytes", "Size of the metadata store", store.size);
-  set("hansa_metadata_barriers", "Barriers asked for since the start", store.barriers);
-  set("hansa_metadata_barrier_reads", "Engine reads made for barriers since the start", store.engine_reads);
-  set("hansa_metadata_commits", "Commits tried since the start", store.commits);
-  set("hansa_metadata_unknown_commits", "Commits since the start whose outcome was unknown", store.unknown_commits);
-  set("hansa_view_lag_revisions", "Revisions that the view lacks", store.view_lag);
-  set("hansa_view_resyncs", "Times since the start that the view was loaded anew", store.resyncs);
-  set("hansa_view_differences", "Differences between members' views found since the start", store.view_differences);
+  set_gauge("hansa_metadata_reachable", store.reachable ? 1 : 0,
+            "1 if etcd responded to the latest request, otherwise 0");
+  set_gauge("hansa_metadata_alarm", store.alarm ? 1 : 0,
+            "1 if etcd appears to have been rolled back or modified by another writer, otherwise 0");
+  set_gauge("hansa_metadata_size_bytes", store.size, "Size of the etcd database in bytes");
+  set_counter("hansa_metadata_barriers_total", store.barriers,
+              "Barriers requested; a barrier waits until the local copy of the metadata is current");
+  set_counter("hansa_metadata_barrier_reads_total", store.engine_reads,
+              "Requests sent to etcd for barriers; concurrent barriers share one request");
+  set_counter("hansa_metadata_commits_total", store.commits, "Metadata commits attempted");
+  set_counter("hansa_metadata_unknown_commits_total", store.unknown_commits,
+              "Metadata commits whose outcome etcd did not report");
+  set_gauge("hansa_view_lag_revisions", store.view_lag,
+            "etcd revisions that the local copy of the metadata has not applied yet");
+  set_counter("hansa_view_resyncs_total", store.resyncs, "Full reloads of the local copy of the metadata from etcd");
+  set_counter("hansa_view_differences_total", store.view_differences,
+              "Mismatches found between the members' local copies of the metadata");
 }
 
 void ServerMetrics::set_source(std::function<NodeNumbers()> source) {
-  struct Gauges {
-    Gauge ready, uploads, uploads_refused, uploads_refused_clients, repositories, manifests, swept, expired, corrupt,
-        scrubbed, since_scrub, disk_total, disk_available, open, accepted, refused, refused_clients;
-  };
-  const auto gauge = [this](const std::string& name, const std::string& help) { return registry_.gauge(name, help); };
-  const Gauges gauges{
-      .ready = gauge("hansa_ready", "1 when the node serves"),
-      .uploads = gauge("hansa_uploads", "Open upload sessions"),
-      .uploads_refused = gauge("hansa_uploads_refused", "Uploads refused over a limit since the start"),
-      .uploads_refused_clients =
-          gauge("hansa_uploads_refused_per_client", "Those among them over the limit of one user or address"),
-      .repositories = gauge("hansa_repositories", "Repositories"),
-      .manifests = gauge("hansa_manifests", "Manifests"),
-      .swept = gauge("hansa_swept_blobs", "Blobs that garbage collection removed since the start"),
-      .expired = gauge("hansa_expired_tags", "Tags that retention removed since the start"),
-      .corrupt = gauge("hansa_corrupt_blobs", "Blobs found damaged or unreadable since the start"),
-      .scrubbed = gauge("hansa_scrubbed_bytes", "Bytes that scrubs have checked since the start"),
-      .since_scrub =
-          gauge("hansa_seconds_since_scrub", "Seconds since a scrub has checked everything, or else since the start"),
-      .disk_total = gauge("hansa_disk_total_bytes", "Size of the data disk"),
-      .disk_available = gauge("hansa_disk_available_bytes", "Free space of the data disk"),
-      .open = gauge("hansa_connections", "Open connections"),
-      .accepted = gauge("hansa_connections_accepted", "Connections accepted since the start"),
-      .refused = gauge("hansa_connections_refused", "Connections refused over a limit since the start"),
-      .refused_clients =
-          gauge("hansa_connections_refused_per_client", "Those among them over the limit of one address"),
-  };
-  registry_.before_scrape([this, gauges, source = std::move(source)] {
-    const auto set = [](const Gauge& to, std::uint64_t value) { to.set(static_cast<double>(value)); };
-    const NodeNumbers now = source();
-    gauges.ready.set(now.ready ? 1 : 0);
-    set(gauges.uploads, now.uploads);
-    set(gauges.uploads_refused, now.uploads_refused);
-    set(gauges.uploads_refused_clients, now.uploads_refused_clients);
-    set(gauges.repositories, now.repositories);
-    set(gauges.manifests, now.manifests);
-    set(gauges.swept, now.swept_blobs);
-    set(gauges.expired, now.expired_tags);
-    set(gauges.corrupt, now.corrupt_blobs);
-    set(gauges.scrubbed, now.scrubbed_bytes);
-    set(gauges.since_scrub, now.since_scrub);
-    set(gauges.disk_total, now.disk_total);
-    set(gauges.disk_available, now.disk_available);
-    set(gauges.open, now.connections);
-    set(gauges.accepted, now.connections_accepted);
-    set(gauges.refused, now.connections_refused);
-    set(gauges.refused_clients, now.connections_refused_clients);
-    set_members(now);
-  });
+  registry_.before_scrape([this, source = std::move(source)] { export_node(source()); });
 }
 
 }  // namespace hansa::metrics

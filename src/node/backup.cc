@@ -5,7 +5,8 @@
 namespace hansa::node {
 namespace {
 
-constexpr std::string_view unfinished = ".hansa-unfinished";  // behind the directory's name until all is in it
+// Appended to the directory name until the backup is complete.
+constexpr std::string_view unfinished_suffix = ".hansa-unfinished";
 constexpr const char* identity_name = "/disk.json";
 constexpr const char* database_name = "/hansa.db";
 
@@ -20,46 +21,51 @@ Result<void> remove_tree(io::Disk& disk, const std::string& path) {
   return disk.remove(path);
 }
 
-// The metadata first: all that they name is there still when the bytes are linked, for nothing is collected meanwhile.
-Result<void> begin(const BackupParts& parts, const std::string& directory, const std::string& made) {
-  const auto there = parts.disk.info(directory);
-  if (there) return make_error(ErrorCode::exists, Subject::file, directory + " is there already; name a new directory");
-  if (there.error().code != ErrorCode::not_found) return there.error();
-  HANSA_CHECK(remove_tree(parts.disk, made));
-  HANSA_CHECK(parts.disk.make_directories(made));
-  // Of all links the cheapest to try; replaced in the end.
-  const auto linked = parts.disk.link(parts.root + identity_name, made + identity_name);
+// Copies the metadata first. Garbage collection is paused, so every blob that the copy references still exists when the
+// blobs are linked.
+Result<void> copy_metadata(const BackupParts& parts, const std::string& directory, const std::string& staging) {
+  const auto existing = parts.disk.info(directory);
+  if (existing)
+    return make_error(ErrorCode::exists, Subject::file, directory + " already exists; choose a new directory");
+  if (existing.error().code != ErrorCode::not_found) return existing.error();
+  HANSA_CHECK(remove_tree(parts.disk, staging));
+  HANSA_CHECK(parts.disk.make_directories(staging));
+  // Tests cheaply whether hard links work. The file is replaced at the end.
+  const auto linked = parts.disk.link(parts.root + identity_name, staging + identity_name);
   if (!linked && linked.error().code == ErrorCode::io) {
     return make_error(ErrorCode::unsupported, Subject::file,
-                      directory + " must be on the file system of the data, " + parts.root +
-                          ", for their bytes are linked and not copied (" + linked.error().message +
-                          "); copy it elsewhere from there");
+                      directory + " must be on the same file system as " + parts.root +
+                          ", because blobs are hard-linked rather than copied (" + linked.error().message +
+                          "); copy the finished backup elsewhere afterwards");
   }
   HANSA_CHECK(linked);
-  return parts.store->copy_to(made + database_name);
+  return parts.store->copy_to(staging + database_name);
 }
 
-Result<void> end(const BackupParts& parts, const std::string& directory, const std::string& made) {
+Result<void> publish_backup(const BackupParts& parts, const std::string& directory, const std::string& staging) {
   Identity identity = parts.identity;
-  identity.unchecked = true;  // whoever starts on it does so after copying it, or after a disk broke
+  // The backup will be used after being copied or after a disk failure, so its blobs must be verified.
+  identity.unchecked = true;
   identity.measured_ms = 0;
-  HANSA_CHECK(write_identity(parts.disk, made, identity));
-  // It replaces the log of a crash, should somebody lay the backup over a directory.
-  HANSA_TRY(const auto log, parts.disk.open(made + database_name + "-wal", io::OpenMode::create));
-  HANSA_CHECK(parts.disk.sync_directory(made));
-  HANSA_CHECK(parts.disk.rename(made, directory));
+  HANSA_CHECK(write_identity(parts.disk, staging, identity));
+  // If the backup is copied over a data directory, this empty WAL replaces any that a crash left there.
+  HANSA_TRY(const auto log, parts.disk.open(staging + database_name + "-wal", io::OpenMode::create));
+  HANSA_CHECK(parts.disk.sync_directory(staging));
+  HANSA_CHECK(parts.disk.rename(staging, directory));
   const std::size_t slash = directory.rfind('/');
   auto synced = parts.disk.sync_directory(slash == 0 ? "/" : directory.substr(0, slash));
-  if (!synced) HANSA_CHECK(parts.disk.rename(directory, made));  // a name that may go again is no backup
+  // A backup whose name is not durable must not look complete.
+  if (!synced) HANSA_CHECK(parts.disk.rename(directory, staging));
   return synced;
 }
 
-io::Task<Result<std::uint64_t>> fill(const BackupParts& parts, const std::string& directory, const std::string& made) {
-  auto first = [&] { return begin(parts, directory, made); };
+io::Task<Result<std::uint64_t>> write_backup(const BackupParts& parts, const std::string& directory,
+                                             const std::string& staging) {
+  auto first = [&] { return copy_metadata(parts, directory, staging); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(first)));
-  HANSA_CO_TRY(const std::uint64_t blobs, co_await parts.blobs.link_all(made));
-  auto last = [&] { return end(parts, directory, made); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::upkeep, std::move(last)));
+  HANSA_CO_TRY(const std::uint64_t blobs, co_await parts.blobs.link_all(staging));
+  auto last = [&] { return publish_backup(parts, directory, staging); };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::maintenance, std::move(last)));
   co_return blobs;
 }
 
@@ -67,21 +73,26 @@ io::Task<Result<std::uint64_t>> fill(const BackupParts& parts, const std::string
 
 io::Task<Result<std::uint64_t>> back_up(BackupParts parts, std::string directory) {
   if (parts.store == nullptr) {
-    co_return make_error(ErrorCode::unsupported,
-                         "each member of a cluster has all bytes; back up the metadata: hansa cluster backup FILE");
+    co_return make_error(
+        ErrorCode::unsupported,
+        "every cluster member stores all blobs, so only the metadata needs a backup; run: hansa cluster backup FILE");
   }
-  // Held to the end, so that one backup is made at a time.
-  HANSA_CO_TRY(const auto pause, co_await parts.upkeep.pause_collection());
-  const std::string made = directory + std::string(unfinished);
-  auto blobs = co_await fill(parts, directory, made);
+  // Holding the pause until the end also prevents concurrent backups.
+  HANSA_CO_TRY(const auto pause, co_await parts.collection_lock.acquire());
+  const std::string staging = directory + std::string(unfinished_suffix);
+  auto blobs = co_await write_backup(parts, directory, staging);
   if (blobs) co_return blobs;
   if (blobs.error().code == ErrorCode::cancelled) {
-    parts.log.warn("a backup was broken off; the next one into this directory, or you, may remove it", {{"path", made}});
+    parts.log.warn(
+        "backup cancelled; the partial directory can be deleted, and the next backup to the same path replaces it",
+        {{"path", staging}});
     co_return blobs;
   }
-  auto clean = [&] { return remove_tree(parts.disk, made); };
-  const auto removed = co_await io::blocking(io::Pool::upkeep, std::move(clean));
-  if (!removed) parts.log.warn("what a failed backup left stays", {{"path", made}, {"error", removed.error().message}});
+  auto clean = [&] { return remove_tree(parts.disk, staging); };
+  const auto removed = co_await io::blocking(io::Pool::maintenance, std::move(clean));
+  if (!removed)
+    parts.log.warn("failed to remove the partial directory of a failed backup",
+                   {{"path", staging}, {"error", removed.error().message}});
   co_return blobs;
 }
 

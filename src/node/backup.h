@@ -1,8 +1,8 @@
-// Backup: the data of a single node in a directory of their own, made while it serves. The bytes get a second name there,
-// so nothing is copied but the metadata, as they are at one moment. A node that starts on that directory, or on a copy of
-// it, has every acknowledged tag and image of that moment (P1, P2), and checks all bytes before it believes them.
+// Creates an online backup of a single node in a new directory. The metadata is copied as of one moment, and the blobs
+// are hard-linked. A node that starts on that directory, or on a copy of it, has every tag and image that was
+// acknowledged at that moment (P1, P2). It verifies all blobs before it trusts them.
 //
-// Thread rule: any executor's thread; one at a time. Everything given outlives the task.
+// Thread safety: call from any executor, one backup at a time. Everything in BackupParts must outlive the task.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +13,9 @@
 #include "blob/disk/disk_store.h"
 #include "io/disk.h"
 #include "io/task.h"
+#include "maintenance/gc/collection_lock.h"
 #include "meta/sqlite/store.h"
 #include "node/identity.h"
-#include "maintenance/maintenance.h"
 
 namespace hansa::node {
 
@@ -24,14 +24,15 @@ struct BackupParts {
   Logger& log;
   const std::string& root;
   Identity identity;
-  meta::sqlite::Store* store;  // null: of a member of a cluster
+  meta::sqlite::Store* store;  // Null on a cluster member.
   blob::disk::DiskBlobStore& blobs;
-  maintenance::Maintenance& upkeep;
+  maintenance::CollectionLock& collection_lock;
 };
 
-// How many blobs it holds. `directory`: absolute; it appears when all is in it, durably, or not at all. exists: there is
-// something. unsupported: it lies on another file system than the data, or that knows no links; or the node is a member
-// of a cluster.
+// Creates the backup and returns the number of blobs in it. `directory` must be an absolute path. It appears atomically
+// and durably when the backup is complete. Fails with ErrorCode::exists if the path exists. Fails with
+// ErrorCode::unsupported if it is on another file system, if the file system has no hard links, or if the node is a
+// cluster member.
 io::Task<Result<std::uint64_t>> back_up(BackupParts parts, std::string directory);
 
 }  // namespace hansa::node

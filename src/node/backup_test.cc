@@ -1,4 +1,4 @@
-// A backup is made while the node serves, and is a data directory of its own.
+// Tests that an online backup is a complete, independent data directory.
 #include "io/scope.h"
 #include "node/testing/fixture.h"
 
@@ -11,12 +11,12 @@ Options on_the_copy() {
   return options;
 }
 
-TEST(BackupTest, HasEveryImageOfItsMomentWhateverBecomesOfThem) {
+TEST(BackupTest, KeepsImagesThatAreLaterDeleted) {
   Fixture fixture;
   const std::string body = fixture.push_image("team/app", "v1", {"one", "two"});
   const auto blobs = fixture.run(fixture.node->back_up("/copy"));
   ASSERT_TRUE(blobs) << describe(blobs.error());
-  EXPECT_EQ(*blobs, 4U);  // config, two layers, manifest
+  EXPECT_EQ(*blobs, 4U);  // The config, two layers and the manifest.
   fixture.push_image("team/app", "v2", {"three"});
   ASSERT_TRUE(fixture.remove("team/app", digest(body).text()));
   for (int i = 0; i < 20; ++i) {
@@ -31,7 +31,7 @@ TEST(BackupTest, HasEveryImageOfItsMomentWhateverBecomesOfThem) {
   fixture.push_image("team/app", "v2", {"three"});
 }
 
-TEST(BackupTest, OutlivesAPowerCutOnceItIsAnswered) {
+TEST(BackupTest, SurvivesPowerFailureOnceAcknowledged) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     Fixture fixture(small_options(), seed);
     const std::string body = fixture.push_image("team/app", "v1", {"one"});
@@ -44,8 +44,8 @@ TEST(BackupTest, OutlivesAPowerCutOnceItIsAnswered) {
   }
 }
 
-// There is a whole one, or none and nothing in the way of the next try.
-TEST(BackupTest, OneFailedDiskCallLeavesNoHalfOfIt) {
+// The backup is either complete or absent, and a failure does not block the next attempt.
+TEST(BackupTest, DiskErrorLeavesNoPartialBackup) {
   std::uint64_t n = 0;
   for (bool hit = true; hit;) {
     ++n;
@@ -69,14 +69,14 @@ TEST(BackupTest, OneFailedDiskCallLeavesNoHalfOfIt) {
   EXPECT_GT(n, 20U);
 }
 
-TEST(BackupTest, NeverReplacesWhatIsThere) {
+TEST(BackupTest, RefusesToOverwriteExistingDirectory) {
   Fixture fixture;
   ASSERT_TRUE(fixture.disk.make_directories("/copy"));
   EXPECT_TRUE(fails_with(fixture.run(fixture.node->back_up("/copy")), ErrorCode::exists, Subject::file));
 }
 
-// What a collection would take meanwhile may be named by the metadata that are copied.
-TEST(BackupTest, NothingIsCollectedMeanwhile) {
+// A concurrent collection could delete blobs that the copied metadata references.
+TEST(BackupTest, ExcludesConcurrentGarbageCollection) {
   Fixture fixture;
   fixture.push_image("team/app", "v1", {"one"});
   Result<std::uint64_t> backed_up = make_error(ErrorCode::internal, "not tried");
@@ -94,7 +94,7 @@ TEST(BackupTest, NothingIsCollectedMeanwhile) {
   EXPECT_TRUE(backed_up);
   EXPECT_TRUE(fails_with(collected, ErrorCode::conflict));
   ASSERT_TRUE(fixture.disk.rename("/copy", "/older"));
-  fixture.run(both(false));  // waits for its end
+  fixture.run(both(false));  // The backup waits for the running collection.
   EXPECT_TRUE(backed_up);
   EXPECT_TRUE(collected);
 }

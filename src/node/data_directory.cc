@@ -18,7 +18,8 @@ void DataDirectory::unlock() {
   lock_.reset();
 }
 
-// Whether the file that was there still has a name. A member of a cluster does not use the one of before it was one.
+// Returns false if the hansa.db seen earlier has been unlinked. A cluster member ignores a hansa.db left from its time
+// as a single node.
 bool DataDirectory::has_database() const {
   const MutexLock guard(mutex_);
   if (!database_) {
@@ -32,7 +33,8 @@ bool DataDirectory::has_database() const {
 }
 
 Result<void> DataDirectory::check_new() const {
-  constexpr std::size_t digits = 2;  // of a digest, as blob/disk divides them; zot's repositories may lie here as well
+  // blob/disk shards blobs by two hex digits. Other directories here may be zot repositories.
+  constexpr std::size_t digits = 2;
   const std::string blobs = settings_.root + "/blobs";
   const auto below = [this](const std::string& path) -> Result<std::vector<io::DirectoryEntry>> {
     auto entries = disk_.list(path);
@@ -50,9 +52,9 @@ Result<void> DataDirectory::check_new() const {
       if (files.empty()) continue;
       return make_error(ErrorCode::corrupt, Subject::file,
                         path +
-                            " holds blobs, and there is no hansa.db that says what they are: a new registry would "
-                            "remove them all. Put the whole backup back, hansa.db and disk.json too; or, to begin with "
-                            "an empty registry, move the directory away");
+                            " contains blobs, but there is no hansa.db that references them, so a new registry would "
+                            "delete them all. Restore the complete backup, including hansa.db and disk.json; or, to "
+                            "start with an empty registry, move the directory away");
     }
   }
   return {};
@@ -65,37 +67,40 @@ void DataDirectory::use_reserve() {
 bool DataDirectory::in_place() const {
   if (!lock_ || (lock_->in_place() && has_database())) return true;
   log_.error(
-      "another directory or hansa.db lies in the place of the one in use (mounted late? a backup restored?); ending at "
-      "once",
-      {{"root", settings_.root}});
+      "the data directory or hansa.db was replaced while in use (by a late mount or a restored backup); exiting "
+      "immediately",
+      {{"path", settings_.root}});
   if (settings_.displaced) settings_.displaced();
   return false;
 }
 
 Result<void> DataDirectory::check() const {
   if (in_place()) return {};
-  return make_error(ErrorCode::conflict, Subject::file, settings_.root + " is another directory than at the start");
+  return make_error(ErrorCode::conflict, Subject::file, settings_.root + " was replaced after the node started");
 }
 
 io::Task<void> DataDirectory::watch() {
-  constexpr io::Duration look_again = std::chrono::seconds(5);
+  constexpr io::Duration check_interval = std::chrono::seconds(5);
   while (true) {
-    auto look = [this]() -> Result<void> {
+    auto check_once = [this]() -> Result<void> {
       if (!in_place() || settings_.reserve == 0 || reserve_gone_) return {};
       return keep_reserve(disk_, settings_.root, settings_.reserve);
     };
-    const auto kept = co_await io::blocking(io::Pool::upkeep, std::move(look));
-    if (!kept) log_.warn("no space can be kept for a start", {{"error", kept.error().message}});
-    auto slept = co_await io::sleep_for(look_again);
+    const auto kept = co_await io::blocking(io::Pool::maintenance, std::move(check_once));
+    if (!kept)
+      log_.warn("failed to create the disk space reserve; the node may be unable to restart on a full disk",
+                {{"error", kept.error().message}});
+    auto slept = co_await io::sleep_for(check_interval);
     if (!slept) co_return;
   }
 }
 
 void DataDirectory::leave_empty_log() {
-  // Not emptied: where SQLite could not copy all of it into the database, it is still there and needed.
+  // An existing WAL is not truncated. It is still needed if SQLite could not checkpoint all of it.
   auto made = disk_.open(settings_.root + "/hansa.db-wal", io::OpenMode::create);
   const auto synced = made ? disk_.sync_directory(settings_.root) : Result<void>(made.error());
-  if (!synced) log_.warn("no empty hansa.db-wal could be left for backups", {{"error", synced.error().message}});
+  if (!synced)
+    log_.warn("failed to create an empty hansa.db-wal for file-level backups", {{"error", synced.error().message}});
 }
 
 }  // namespace hansa::node

@@ -1,9 +1,10 @@
-// DataDirectory: the data directory as a whole: its lock, and what looks after it while the node runs.
+// DataDirectory locks the data directory and monitors it while the node runs.
 //
-// SQLite keeps its files open, while blobs and disk.json are reached by path. Where the disk is mounted only after the
-// start, the two are of different registries: a sweep would remove every blob of the real one. So it is asked often
-// whether the directory is still the one that was locked. The same holds for a backup that is laid over the directory while
-// the node runs: hansa.db is then another file than the one that is open.
+// SQLite keeps its files open, but blobs and disk.json are accessed by path. If a disk is mounted over the directory
+// after the node has started, the open database and the paths belong to different registries, and a sweep would delete
+// every blob of the real one. The node therefore checks regularly that the path still leads to the directory that it
+// locked. The same check detects a backup that was restored over a running node, because hansa.db is then no longer the
+// open file.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +13,10 @@
 #include <string>
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "base/result.h"
 #include "io/disk.h"
 #include "io/task.h"
-#include "base/mutex.h"
 
 namespace hansa::node {
 
@@ -23,26 +24,30 @@ class DataDirectory {
  public:
   struct Settings {
     std::string root;
-    std::uint64_t reserve = 0;        // bytes (node/reserve.h); 0: none
-    std::function<void()> displaced;  // node::Options
+    std::uint64_t reserve = 0;        // The size of the reserve file in bytes (node/reserve.h). 0 disables it.
+    std::function<void()> displaced;  // See node::Options::displaced.
   };
-  DataDirectory(io::Disk& disk, Logger& log, Settings settings) : disk_(disk), log_(log), settings_(std::move(settings)) {}
+  DataDirectory(io::Disk& disk, Logger& log, Settings settings)
+      : disk_(disk), log_(log), settings_(std::move(settings)) {}
 
-  // Makes the directory if it is absent. Blocks.
+  // Creates the directory if necessary and locks it. Blocks.
   Result<void> lock();
   void unlock();
-  // Where it is not, that was said and `displaced` called. Blocks; from any thread.
+  // Returns true if the directory and hansa.db are still the ones that were opened. Otherwise logs an error and calls
+  // `displaced`. Blocks. Callable from any thread.
   bool in_place() const;
-  // Before a catalog is founded: corrupt where blobs lie, which it would not name, so that all would be removed.
+  // Call before creating a new catalog. Fails with ErrorCode::corrupt if the directory contains blobs, because the new
+  // catalog would not reference them and garbage collection would delete them.
   Result<void> check_new() const;
-  // The same as in_place(), as an error, for who is about to write there.
+  // Like in_place(), but fails with ErrorCode::conflict. Call before writing to the directory.
   Result<void> check() const;
-  // Before a start writes anything: gives up the reserve where nothing else is left. Blocks.
+  // Deletes the reserve file if the disk is full. Call before the first write at startup. Blocks.
   void use_reserve();
-  // Looks every few seconds and keeps the reserve, until cancelled.
+  // Calls in_place() and maintains the reserve file every few seconds, until cancelled.
   io::Task<void> watch();
-  // After a clean end of hansa.db: an empty log beside it, so that a backup of this directory replaces the log of a crash
-  // where it is laid over one; that log would be applied to the older database. Blocks.
+  // Creates an empty hansa.db-wal after the database was closed cleanly. If a copy of this directory is later restored
+  // over a crashed node, the empty file replaces that node's WAL, which SQLite would otherwise apply to the older
+  // database. Blocks.
   void leave_empty_log();
 
  private:
@@ -51,9 +56,10 @@ class DataDirectory {
   Logger& log_;
   const Settings settings_;
   std::unique_ptr<io::DirectoryLock> lock_;
-  bool reserve_gone_ = false;  // for this run: the disk does not say what is left of a quota
+  // The reserve is not recreated in this run, because the free space of a quota is unknown.
+  bool reserve_gone_ = false;
   mutable Mutex mutex_;
-  mutable std::unique_ptr<io::File> database_;  // as it was when first looked at
+  mutable std::unique_ptr<io::File> database_ HANSA_GUARDED_BY(mutex_);  // hansa.db as it was at the first check.
 };
 
 }  // namespace hansa::node

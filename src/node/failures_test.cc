@@ -1,5 +1,5 @@
-// A node whose disk fails, or whose machine loses power, at any call of what clients and collection do: nothing that
-// was acknowledged is lost, nothing is there by halves, and the next try succeeds.
+// Injects a disk error or a power failure at every disk call of pushes, deletes and garbage collection. Nothing
+// acknowledged may be lost, no operation may be partly visible, and a retry must succeed.
 #include "node/testing/fixture.h"
 
 namespace hansa::node::testing {
@@ -9,7 +9,7 @@ const std::string app = "team/app";
 const std::string config = "{}";
 const std::string nothing(to_string(ErrorCode::not_found));
 
-// What a reference shows is there whole, or it shows nothing (P2).
+// Expects the manifest and all its blobs to be present (P2).
 void expect_whole(Fixture& fixture, const std::string& reference, const std::string& body,
                   const std::vector<std::string>& layers) {
   EXPECT_EQ(fixture.pull(app, reference), body);
@@ -17,7 +17,8 @@ void expect_whole(Fixture& fixture, const std::string& reference, const std::str
   for (const auto& layer : layers) EXPECT_EQ(fixture.pull_blob(app, digest(layer)), layer);
 }
 
-// Each script: what lies there before, what is done while the disk fails, and what must hold after the next start.
+// Each script has three steps: prepare() sets up the state, act() runs while the disk fails, and check() verifies the
+// state after the next start.
 class Push {
  public:
   void prepare(Fixture& fixture) { (void)fixture; }
@@ -29,7 +30,8 @@ class Push {
   void check(Fixture& fixture) {
     if (layer_done_) EXPECT_EQ(fixture.pull_blob(app, digest(layer_)), layer_);
     if (config_done_) EXPECT_EQ(fixture.pull_blob(app, digest(config)), config);
-    if (manifest_done_ || fixture.pull(app, "v1") != nothing) expect_whole(fixture, "v1", image(config, {layer_}), {layer_});
+    if (manifest_done_ || fixture.pull(app, "v1") != nothing)
+      expect_whole(fixture, "v1", image(config, {layer_}), {layer_});
     EXPECT_EQ(fixture.push_image(app, "v1", {layer_}), fixture.pull(app, "v1"));
   }
 
@@ -83,7 +85,7 @@ class DeleteTag {
   bool done_ = false;
 };
 
-// With the tags that show it.
+// Deleting a manifest also deletes its tags.
 class DeleteManifest {
  public:
   void prepare(Fixture& fixture) {
@@ -107,7 +109,8 @@ class DeleteManifest {
   bool done_ = false;
 };
 
-// The n-th of the rounds that it takes: records go first, their bytes once the tombstones are old, the trash after that.
+// Runs garbage collection cycle number `round`. The first cycle removes the records, the next removes the blobs once
+// the tombstones are old enough, and the last empties the trash.
 template <int round>
 class Collect {
  public:
@@ -129,7 +132,7 @@ class Collect {
   }
 
  private:
-  static constexpr int past_grace = 12;  // ticks
+  static constexpr int past_grace = 12;  // In GC ticks.
   static void collect_later(Fixture& fixture) {
     fixture.ticks(past_grace);
     fixture.collect();
@@ -141,21 +144,22 @@ class Collect {
 template <class Script>
 class FailureTest : public ::testing::Test {
  protected:
-  // Fails the n-th disk call (`for_ever`: and all later ones), ends the process, starts it again and looks; for every n
-  // until the script passes untouched. `draws`: how often for each n, with other unsynced writes lost or torn.
-  void fail_every_call(sim::Loss loss, bool for_ever, ErrorCode code, std::uint64_t draws = 1) {
-    constexpr std::uint64_t most = 5000;
+  // For n = 1, 2, ... fails the n-th disk call (and all later ones if `permanent`), then restarts the node and checks
+  // it. Stops when the script makes fewer than n calls. Each n is tried `draws` times, with different unsynced writes
+  // lost or torn.
+  void fail_every_call(sim::Loss loss, bool permanent, ErrorCode code, std::uint64_t draws = 1) {
+    constexpr std::uint64_t max_calls = 5000;
     std::uint64_t n = 0;
     for (bool hit = true; hit;) {
       ++n;
-      ASSERT_LT(n, most) << "the script never ends";
+      ASSERT_LT(n, max_calls) << "the script never ends";
       for (std::uint64_t draw = 0; draw < draws; ++draw) {
         SCOPED_TRACE("disk call " + std::to_string(n) + ", draw " + std::to_string(draw));
         Fixture fixture(small_options(), n * draws + draw);
         Script script;
         script.prepare(fixture);
         const std::uint64_t before = fixture.disk.calls(sim::Call::any);
-        fixture.disk.fail({.call = sim::Call::any, .nth = n, .code = code, .for_ever = for_ever});
+        fixture.disk.fail({.call = sim::Call::any, .nth = n, .code = code, .permanent = permanent});
         script.act(fixture);
         hit = fixture.disk.calls(sim::Call::any) >= before + n;
         fixture.end(loss);
@@ -164,7 +168,7 @@ class FailureTest : public ::testing::Test {
         if (this->HasFailure()) return;
       }
     }
-    EXPECT_GT(n, 2U) << "the script hardly meets the disk";
+    EXPECT_GT(n, 2U) << "the script makes too few disk calls";
     this->RecordProperty("calls", static_cast<int>(n));
   }
 };
@@ -188,8 +192,8 @@ TYPED_TEST(FailureTest, FullDiskAtAnyCallLosesNothingAcknowledged) {
   this->fail_every_call(sim::Loss::unsynced, false, ErrorCode::out_of_space);
 }
 
-// Whichever call of a start fails, the next start works and shows everything.
-TEST(FailedStart, AnyFailedDiskCallOfAStartIsOnlyAFailedStart) {
+// Whichever disk call fails during startup, the next start must succeed with all data.
+TEST(FailedStart, DiskErrorDuringStartupLosesNothing) {
   std::uint64_t n = 0;
   for (bool hit = true; hit;) {
     ++n;
@@ -198,7 +202,7 @@ TEST(FailedStart, AnyFailedDiskCallOfAStartIsOnlyAFailedStart) {
     const std::string body = fixture.push_image("team/app", "v1", {"one"});
     fixture.kill();
     const std::uint64_t before = fixture.disk.calls(sim::Call::any);
-    fixture.disk.fail({.call = sim::Call::any, .nth = n, .for_ever = true});
+    fixture.disk.fail({.call = sim::Call::any, .nth = n, .permanent = true});
     (void)fixture.try_start();
     hit = fixture.disk.calls(sim::Call::any) >= before + n;
     fixture.crash();

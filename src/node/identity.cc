@@ -14,15 +14,15 @@ constexpr std::size_t nonce_bytes = 16;
 constexpr std::size_t node_id_bytes = 8;
 constexpr std::size_t secret_bytes = 32;
 
-std::string path_of(const std::string& root) {
+std::string identity_path(const std::string& root) {
   return root + "/disk.json";
 }
 
-Error not_understood(const std::string& root, const std::string& why) {
+Error malformed_identity(const std::string& root, const std::string& problem) {
   return make_error(ErrorCode::corrupt, Subject::file,
-                    path_of(root) + " cannot be understood (" + why +
-                        "); it says whose data this directory holds. Restore the file from a backup, or choose another "
-                        "rootDirectory");
+                    identity_path(root) + " is malformed (" + problem +
+                        "); it identifies the node that this directory belongs to. Restore the file from a backup, or "
+                        "choose another rootDirectory");
 }
 
 }  // namespace
@@ -37,26 +37,26 @@ Identity make_identity(io::Random& random) {
 }
 
 Result<std::optional<Identity>> read_identity(io::Disk& disk, const std::string& root) {
-  auto file = disk.open(path_of(root), io::OpenMode::read);
+  auto file = disk.open(identity_path(root), io::OpenMode::read);
   if (!file && file.error().code == ErrorCode::not_found) return std::optional<Identity>{};
   if (!file) return file.error();
   HANSA_TRY(const auto size, (*file)->size());
-  if (size > max_identity_bytes) return not_understood(root, "it is too large");
+  if (size > max_identity_bytes) return malformed_identity(root, "it is too large");
   std::string text(size, '\0');
   HANSA_TRY(const auto got, (*file)->read(0, Bytes(reinterpret_cast<std::byte*>(text.data()), text.size())));
   const auto json = nlohmann::json::parse(text.substr(0, got), nullptr, false);
-  if (!json.is_object()) return not_understood(root, "it is not a JSON object");
+  if (!json.is_object()) return malformed_identity(root, "it is not a JSON object");
   Identity identity;
   const std::pair<const char*, std::string*> fields[] = {{"cluster", &identity.cluster}, {"node", &identity.node},
                                                          {"disk", &identity.disk},       {"boot", &identity.boot},
                                                          {"next", &identity.next},       {"secret", &identity.secret}};
-  if (json.value("format", 0) != identity_format) return not_understood(root, "its format is unknown");
+  if (json.value("format", 0) != identity_format) return malformed_identity(root, "its format is unknown");
   for (const auto& [name, out] : fields) {
     const auto field = json.find(name);
-    if (field == json.end() || !field->is_string()) return not_understood(root, std::string("no ") + name);
+    if (field == json.end() || !field->is_string()) return malformed_identity(root, std::string("no ") + name);
     *out = field->get<std::string>();
   }
-  // Older versions write none of these.
+  // Files written by older versions lack the remaining fields.
   for (const auto& [name, out] : {std::pair("at", &identity.at), std::pair("marks", &identity.marks)}) {
     const auto field = json.find(name);
     if (field != json.end() && field->is_number_unsigned()) *out = field->get<std::uint64_t>();
@@ -81,12 +81,12 @@ Result<void> write_identity(io::Disk& disk, const std::string& root, const Ident
                                {"secret", identity.secret},
                                {"measured_ms", identity.measured_ms}};
   const std::string text = json.dump(1) + "\n";
-  const std::string fresh = path_of(root) + ".new";
+  const std::string fresh = identity_path(root) + ".new";
   HANSA_TRY(auto file, disk.open(fresh, io::OpenMode::create));
   HANSA_CHECK(file->truncate(0));
   HANSA_CHECK(file->write(0, as_bytes(text)));
   HANSA_CHECK(file->sync());
-  HANSA_CHECK(disk.rename(fresh, path_of(root)));
+  HANSA_CHECK(disk.rename(fresh, identity_path(root)));
   return disk.sync_directory(root);
 }
 
@@ -101,21 +101,22 @@ Result<Identity> prepare_identity(io::Disk& disk, io::Random& random, const std:
 
 Error lost_metadata(const std::string& prefix) {
   return make_error(ErrorCode::corrupt, Subject::file,
-                    "the metadata store below " + prefix +
-                        " is empty, but disk.json says that this directory was in use. Restore the metadata "
-                        "(hansa cluster restore), or name the right endpoints and prefix; or move the directory away");
+                    "the metadata store has no keys under " + prefix +
+                        ", but disk.json shows that this directory was in use. Restore the metadata (hansa cluster "
+                        "restore), correct the endpoints and prefix, or move the directory away");
 }
 
 Error lost_database(const std::string& root) {
   return make_error(ErrorCode::corrupt, Subject::file,
                     root +
-                        "/hansa.db is missing or empty, but disk.json says that this directory was in use. "
-                        "Restore hansa.db from a backup; or, to begin with an empty registry, move the directory away");
+                        "/hansa.db is missing or empty, but disk.json shows that this directory was in use. Restore "
+                        "hansa.db from a backup; or, to start with an empty registry, move the directory away");
 }
 
-bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record, const catalog::ReplicationWatermark* mark) {
-  if (mutant(Mutant::restored_disk_trusted)) return mark == nullptr || record.disk == identity.disk;
-  const bool later = mark != nullptr && mark->disk == identity.disk && mark->number > identity.marks;
+bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record,
+                  const catalog::ReplicationWatermark* watermark) {
+  if (mutant(Mutant::restored_disk_trusted)) return watermark == nullptr || record.disk == identity.disk;
+  const bool later = watermark != nullptr && watermark->disk == identity.disk && watermark->number > identity.marks;
   return !later && record.disk == identity.disk && (record.boot == identity.boot || record.boot == identity.next);
 }
 

@@ -1,10 +1,11 @@
-// The identity of a disk: <root>/disk.json, which says whose files these are (H4).
+// Reads and writes <root>/disk.json, which identifies the node and the disk that a data directory belongs to. It lets a
+// node detect that its disk was cloned or restored (H4).
 //
 //   {"format":1,"cluster":..,"node":..,"disk":..,"boot":..,"next":..,"at":..,"marks":..,"unchecked":..,"secret":..,
 //    "measured_ms":..}
 //
-// All nonces are random hexadecimal. `secret` signs the ids of upload sessions; the file is readable by its owner's
-// group at most as the directory allows. `measured_ms` is what the slow clock had measured of its tick at a clean stop.
+// All ids and nonces are random hexadecimal strings. The file contains a secret, and is readable at most by its owner's
+// group, as far as the directory allows.
 #pragma once
 
 #include <cstdint>
@@ -23,32 +24,38 @@ struct Identity {
   std::string cluster;
   std::string node;
   std::string disk;
-  std::string boot;         // nonce of the start that was committed last, as far as this file knows
-  std::string next;         // nonce of the start under way
-  std::uint64_t at = 0;     // revision of node/<id> as `boot` was committed, or an earlier one; 0: not known
-  std::uint64_t marks = 0;  // number of the newest mark (holds/<id>) that this disk may have put
-  bool unchecked = false;   // the catalog did not know this disk, and its files were not all hashed since
+  std::string boot;      // The nonce of the last start that this file knows to be committed.
+  std::string next;      // The nonce of the start in progress.
+  std::uint64_t at = 0;  // The revision of node/<id> when `boot` was committed, or an earlier one. 0 if unknown.
+  // The sequence number of the newest watermark (holds/<id>) that this disk may have published.
+  std::uint64_t marks = 0;
+  bool unchecked = false;  // The catalog did not recognize this disk, and its blobs have not all been verified since.
+  // Signs the ids of upload sessions.
   std::string secret;
+  // How much of the current GC tick had elapsed at the last clean shutdown.
   std::int64_t measured_ms = 0;
 };
 
 Identity make_identity(io::Random& random);
 
-// Empty when there is none. corrupt(file) with what to do when it cannot be understood.
+// Returns nullopt if the file does not exist. Fails with ErrorCode::corrupt and recovery instructions if it is
+// malformed.
 Result<std::optional<Identity>> read_identity(io::Disk& disk, const std::string& root);
-// Durable on return.
+// Replaces the file atomically and durably.
 Result<void> write_identity(io::Disk& disk, const std::string& root, const Identity& identity);
 
-// The identity of `root`, made and stored if there is none: for what must know the node's id before the node starts.
+// Returns the identity stored in `root`, creating it if necessary. For callers that need the node id before the node
+// starts.
 Result<Identity> prepare_identity(io::Disk& disk, io::Random& random, const std::string& root);
 
-// What a start says in a directory that was in use when there is no catalog: below `prefix` in a metadata store, or in
-// hansa.db.
+// Return the startup errors for a directory that was used before but has no catalog, either under `prefix` in etcd or
+// in hansa.db.
 Error lost_metadata(const std::string& prefix);
 Error lost_database(const std::string& root);
 
-// Whether the catalog knows this disk as the one that its last start used, and as old as it is; else it is empty,
-// cloned or restored. `mark`: holds/<id>, or null.
-bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record, const catalog::ReplicationWatermark* mark);
+// Returns true if this is the disk that the node's last start used, in its latest state. Returns false for an empty,
+// cloned or restored disk. `watermark` is the record holds/<id>, or null.
+bool is_same_disk(const Identity& identity, const catalog::NodeRecord& record,
+                  const catalog::ReplicationWatermark* watermark);
 
 }  // namespace hansa::node

@@ -3,11 +3,11 @@
 namespace hansa::node {
 
 io::Task<Result<void>> IdentityFile::write(Identity identity) {
-  auto work = [this, &identity, asked = ++asked_]() -> Result<void> {
+  auto work = [this, &identity, sequence = ++requested_]() -> Result<void> {
     const MutexLock guard(mutex_);
-    if (written_ > asked) return {};  // what was asked for later is there already
+    if (written_ > sequence) return {};  // A newer identity is already on disk.
     HANSA_CHECK(write_identity(disk_, root_, identity));
-    written_ = asked;
+    written_ = sequence;
     return {};
   };
   co_return co_await io::blocking(io::Pool::sync, std::move(work));

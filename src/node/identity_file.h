@@ -1,15 +1,16 @@
-// IdentityFile: writes <root>/disk.json (identity.h) in the order in which it was asked, whoever asks.
+// IdentityFile serializes writes of <root>/disk.json (identity.h), so that an older identity never overwrites a newer
+// one.
 //
-// Thread rule: write() on the node's executor. The disk outlives it.
+// Thread safety: call write() on the node's executor. The disk must outlive this object.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <utility>
 
+#include "base/mutex.h"
 #include "io/wait.h"
 #include "node/identity.h"
-#include "base/mutex.h"
 
 namespace hansa::node {
 
@@ -17,15 +18,15 @@ class IdentityFile {
  public:
   IdentityFile(io::Disk& disk, std::string root) : disk_(disk), root_(std::move(root)) {}
 
-  // Durable on return: this identity, or one that was written later.
+  // On success, this identity or one from a later call is durable.
   io::Task<Result<void>> write(Identity identity);
 
  private:
   io::Disk& disk_;
   const std::string root_;
-  std::uint64_t asked_ = 0;  // writes so far
-  Mutex mutex_;         // one write at a time
-  std::uint64_t written_ = 0;
+  std::uint64_t requested_ = 0;  // The number of write() calls.
+  Mutex mutex_;
+  std::uint64_t written_ HANSA_GUARDED_BY(mutex_) = 0;  // The sequence number of the call that wrote the file last.
 };
 
 }  // namespace hansa::node

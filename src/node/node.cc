@@ -24,22 +24,23 @@ Result<void> RealNode::open_root() {
 }
 
 Result<void> RealNode::open_metadata() {
-  if (options_.cluster) return open_shared();
+  if (options_.cluster) return open_etcd_store();
   meta::sqlite::StoreOptions options;
   options.database.path = options_.root + "/hansa.db";
   options.on_own_thread = options_.on_metadata_thread;
   options.own_thread = options_.own_metadata_thread;
   options.history_bytes = options_.history_bytes;
-  HANSA_TRY(single_, meta::sqlite::Store::open(ports_.disk, ports_.clock, ports_.log, std::move(options), {&view_}));
-  HANSA_TRY(catalog_, catalog::Catalog::open(*single_, view_, ports_.clock, ports_.random, ports_.log));
+  HANSA_TRY(sqlite_store_,
+            meta::sqlite::Store::open(ports_.disk, ports_.clock, ports_.log, std::move(options), {&view_}));
+  HANSA_TRY(catalog_, catalog::Catalog::open(*sqlite_store_, view_, ports_.clock, ports_.random, ports_.log));
   return {};
 }
 
-// The view is open after it; follow() of the catalog begins once the store is ready.
-Result<void> RealNode::open_shared() {
+// Only opens the view. await_metadata() opens the catalog once the store is ready.
+Result<void> RealNode::open_etcd_store() {
   const ClusterOptions& cluster = *options_.cluster;
   ViewExchange::remove_leftovers(ports_.disk, options_.root);
-  HANSA_ASSERT(ports_.peers != nullptr && ports_.channels, "a member of a cluster has peers and a way to etcd");
+  HANSA_ASSERT(ports_.peers != nullptr && ports_.channels, "a cluster member needs a peer network and etcd channels");
   meta::etcd::StoreOptions options;
   options.endpoints = cluster.endpoints;
   options.prefix = cluster.prefix;
@@ -48,22 +49,22 @@ Result<void> RealNode::open_shared() {
   options.own_thread = options_.own_metadata_thread;
   options.history_bytes = options_.history_bytes;
   options.members = [this] { return members_known_.load(); };
-  view_fetch_ = std::make_unique<ViewFetch>(ports_.disk, ports_.log, *ports_.peers, ports_.peer_directory, identity_.node,
-                                            options_.root);
+  view_fetch_ = std::make_unique<ViewFetch>(ports_.disk, ports_.log, *ports_.peers, ports_.peer_directory,
+                                            identity_.node, options_.root);
   options.peer_view = [fetch = view_fetch_.get()](std::unique_ptr<meta::sqlite::ReadTransaction> stale) {
     return fetch->fetch(std::move(stale));
   };
-  HANSA_TRY(shared_, meta::etcd::Store::open(ports_.disk, ports_.clock, ports_.random, ports_.log, ports_.executor,
-                                             ports_.channels, std::move(options), {&view_}));
+  HANSA_TRY(etcd_store_, meta::etcd::Store::open(ports_.disk, ports_.clock, ports_.random, ports_.log, ports_.executor,
+                                                 ports_.channels, std::move(options), {&view_}));
   return {};
 }
 
 io::Task<Result<void>> RealNode::await_metadata() {
-  if (!shared_) co_return Result<void>{};
-  HANSA_CO_CHECK(co_await shared_->ready());
-  catalog::Catalog::Read read = [store = shared_.get()] { return store->read(); };
+  if (!etcd_store_) co_return Result<void>{};
+  HANSA_CO_CHECK(co_await etcd_store_->ready());
+  catalog::Catalog::Read read = [store = etcd_store_.get()] { return store->read(); };
   HANSA_CO_TRY(catalog_,
-               catalog::Catalog::open(*shared_, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
+               catalog::Catalog::open(*etcd_store_, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
   co_return Result<void>{};
 }
 
@@ -79,7 +80,7 @@ catalog::NodeRecord RealNode::self() const {
   return record;
 }
 
-maintenance::Options RealNode::upkeep_options() const {
+maintenance::Options RealNode::maintenance_options() const {
   maintenance::Options options;
   options.collect = options_.gc;
   options.grace = options_.gc_delay;
@@ -87,32 +88,36 @@ maintenance::Options RealNode::upkeep_options() const {
   options.untagged_grace = options_.untagged_grace;
   options.retention = options_.retention;
   options.scrub_interval = options_.scrub_interval;
-  // Other members advance the clock while this one is away.
+  // In a cluster, other members advance the GC clock while this one is down.
   if (!options_.cluster) options.measured = std::chrono::milliseconds(identity_.measured_ms);
   return options;
 }
 
-// Whether directory and catalog belong together; sets identity_ to what this start registers.
-Result<void> RealNode::recognise() {
+// Checks that the data directory and the catalog belong together, and sets identity_ to what this start will register.
+Result<void> RealNode::check_identity() {
   HANSA_TRY(auto view, catalog_->snapshot());
   HANSA_TRY(const auto layout, view.layout());
-  // Founding anew would leave every blob without a name, and collection would remove them all.
+  // A new catalog would reference none of the existing blobs, so garbage collection would delete them all.
   if (!layout && !identity_.boot.empty()) {
-    return shared_ ? lost_metadata(options_.cluster->prefix) : lost_database(options_.root);
+    return etcd_store_ ? lost_metadata(options_.cluster->prefix) : lost_database(options_.root);
   }
   if (!layout) HANSA_CHECK(directory_.check_new());
-  if (layout && !has_identity_ && !shared_) {
+  if (layout && !has_identity_ && !etcd_store_) {
     if (layout->record.members.size() != 1) {
-      return make_error(ErrorCode::corrupt, Subject::file,
-                        options_.root + "/disk.json is missing, and it alone says which member this is; restore it");
+      return make_error(
+          ErrorCode::corrupt, Subject::file,
+          options_.root +
+              "/disk.json is missing, and it is the only record of which member this is; restore it from a backup");
     }
     identity_.node = layout->record.members.front();
   }
   HANSA_TRY(const auto before, view.node(identity_.node));
-  HANSA_TRY(const auto mark, view.holds(identity_.node));
-  if (before && !is_same_disk(identity_, before->record, mark ? &mark->record : nullptr)) {
-    ports_.log.warn("this directory is not the one that ran last (restored or copied?); its bytes will be checked",
-                    {{"root", options_.root}});
+  HANSA_TRY(const auto watermark, view.watermark(identity_.node));
+  if (before && !is_same_disk(identity_, before->record, watermark ? &watermark->record : nullptr)) {
+    ports_.log.warn(
+        "the data directory differs from the one this node last used, probably because it was restored or copied; "
+        "verifying all blobs",
+        {{"path", options_.root}});
     identity_.disk = ports_.random.hex(16);
     identity_.unchecked = true;
   }
@@ -123,24 +128,26 @@ Result<void> RealNode::recognise() {
 }
 
 io::Task<Result<void>> RealNode::store_identity(std::int64_t measured_ms) {
-  auto look = [this] { return directory_.check(); };
-  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(look)));
+  auto check_directory = [this] { return directory_.check(); };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(check_directory)));
   Identity stored = identity_;
   stored.measured_ms = measured_ms;
   co_return co_await identity_file_.write(std::move(stored));
 }
 
-// What this disk tells the cluster of itself it knows first, so that a copy of before is known by knowing less.
-io::Task<Result<std::uint64_t>> RealNode::number_mark() {
+// Persists the sequence number before the watermark is published. A restored copy of the disk then has a lower number
+// than the cluster, which reveals it.
+io::Task<Result<std::uint64_t>> RealNode::next_watermark_number() {
   ++identity_.marks;
   HANSA_CO_CHECK(co_await store_identity(0));
   co_return identity_.marks;
 }
 
-// Founds the catalog at the first start; registers this start of this disk (H4). Only then are receipts given.
+// Creates the catalog on the first start, and registers this start and this disk (H4). The node issues receipts only
+// afterwards.
 io::Task<Result<void>> RealNode::register_node() {
-  HANSA_CO_CHECK(recognise());
-  // What was measured is used once: a crash must not count it again.
+  HANSA_CO_CHECK(check_identity());
+  // Resets the stored GC tick progress, so that it is not counted again after a crash.
   HANSA_CO_CHECK(co_await store_identity(0));
   HANSA_CO_CHECK(co_await submit_start());
   identity_.boot = identity_.next;
@@ -153,23 +160,23 @@ io::Task<Result<void>> RealNode::register_node() {
 }
 
 io::Task<Result<void>> RealNode::submit_start() {
-  const io::Duration length = maintenance::tick_length(upkeep_options());
-  catalog::Planner found = [id = identity_.node, record = self(), length](const catalog::Planning& planning) {
-    return plan_first_start(planning, id, record, length);
+  const io::Duration length = maintenance::tick_length(maintenance_options());
+  catalog::Planner bootstrap = [id = identity_.node, record = self(), length](const catalog::Planning& planning) {
+    return plan_bootstrap(planning, id, record, length);
   };
-  auto founded = co_await catalog_->submit(std::move(found));
-  if (!founded && founded.error().code != ErrorCode::exists) co_return founded.error();
-  if (founded) ports_.log.info("a new registry begins in this directory", {{"root", options_.root}});
-  if (shared_) {
-    HANSA_CO_TRY(side_, ClusterRuntime::open({.ports = ports_,
-                                           .options = options_,
-                                           .store = *shared_,
-                                           .catalog = *catalog_,
-                                           .identity = identity_,
-                                           .number_mark = [this] { return number_mark(); },
-                                           .files_believed = [this] { return !check_files_; },
-                                           .members_known = members_known_}));
-    co_return co_await side_->register_node(self());
+  auto bootstrapped = co_await catalog_->submit(std::move(bootstrap));
+  if (!bootstrapped && bootstrapped.error().code != ErrorCode::exists) co_return bootstrapped.error();
+  if (bootstrapped) ports_.log.info("created a new registry", {{"path", options_.root}});
+  if (etcd_store_) {
+    HANSA_CO_TRY(cluster_, ClusterRuntime::open({.ports = ports_,
+                                                 .options = options_,
+                                                 .store = *etcd_store_,
+                                                 .catalog = *catalog_,
+                                                 .identity = identity_,
+                                                 .next_watermark_number = [this] { return next_watermark_number(); },
+                                                 .files_verified = [this] { return !check_files_; },
+                                                 .members_known = members_known_}));
+    co_return co_await cluster_->register_node(self());
   }
   HANSA_CO_TRY(alive_, co_await store().lease(alive_ttl));
   catalog::Planner start = [id = identity_.node, record = self(),
@@ -189,42 +196,42 @@ Result<void> RealNode::open_blobs() {
   options.open_blobs = options_.open_blobs;
   options.unchecked = check_files_;
   options.current_tick = [catalog = catalog_.get()] { return catalog->newest_tick(); };
-  if (side_) options.max_quarantined = quarantined_in_a_cluster;
-  if (side_ && options_.cluster->voters) options.headroom = headroom_beside_etcd;
+  if (cluster_) options.max_quarantined = max_quarantined_in_cluster;
+  if (cluster_ && options_.cluster->voters) options.headroom = managed_etcd_headroom;
   options.on_corrupt = [this](const oci::Digest& digest) {
     ++corrupt_;
-    if (side_) side_->note_lost(digest);
+    if (cluster_) cluster_->note_lost(digest);
   };
   HANSA_TRY(blobs_,
             blob::disk::DiskBlobStore::open(ports_.disk, ports_.clock, ports_.random, ports_.log, std::move(options)));
   counters_ = std::make_unique<maintenance::Counters>(maintenance::Counters::Ports{.store = store(),
-                                                                         .catalog = *catalog_,
-                                                                         .clock = ports_.clock,
-                                                                         .log = ports_.log,
-                                                                         .node = identity_.node,
-                                                                         .boot = identity_.boot});
+                                                                                   .catalog = *catalog_,
+                                                                                   .clock = ports_.clock,
+                                                                                   .log = ports_.log,
+                                                                                   .node = identity_.node,
+                                                                                   .boot = identity_.boot});
   registry::RegistryOptions registry_options;
   registry_options.pulls = counters_.get();
   registry_options.secret = secret();
-  registry_options.upload_idle_ticks = registry::idle_ticks_of(maintenance::tick_length(upkeep_options()));
+  registry_options.upload_idle_ticks = registry::upload_idle_ticks_for(maintenance::tick_length(maintenance_options()));
   registry_options.max_uploads = options_.max_uploads;
   registry_options.max_uploads_per_client = options_.max_uploads_per_client;
   registry_options.max_upload_bytes = options_.max_upload_bytes;
   registry_options.max_upload_bytes_per_client = options_.max_upload_bytes_per_client;
   registry_options.manifest_cache = options_.manifest_cache;
-  std::optional<registry::ClusterParts> cluster;
-  if (side_) {
-    side_->join_blobs(*blobs_, scope_);
+  std::optional<registry::ClusterDependencies> cluster;
+  if (cluster_) {
+    cluster_->attach_blobs(*blobs_, scope_);
     registry_options.max_staleness = options_.cluster->max_staleness;
-    cluster.emplace(side_->parts_of_registry());
+    cluster.emplace(cluster_->registry_parts());
   }
   registry_ = registry::make_registry(*catalog_, *blobs_, ports_.random, ports_.log, std::move(registry_options),
                                       std::move(cluster));
-  if (side_) side_->serve(*registry_);
+  if (cluster_) cluster_->serve(*registry_);
   return {};
 }
 
-void RealNode::start_upkeep() {
+void RealNode::start_maintenance() {
   maintenance::Ports ports{
       .store = store(),
       .catalog = *catalog_,
@@ -233,39 +240,42 @@ void RealNode::start_upkeep() {
       .clock = ports_.clock,
       .log = ports_.log,
       .expire_uploads = [registry = registry_.get()] { return registry->expire_uploads(); },
-      .may_sweep = [this] { return directory_.in_place() && (shared_ == nullptr || shared_->health().alarm.empty()); }};
-  if (side_) side_->help(ports);
-  upkeep_ = std::make_unique<maintenance::Maintenance>(std::move(ports), upkeep_options());
-  upkeep_->run(scope_);
+      .may_sweep =
+          [this] { return directory_.in_place() && (etcd_store_ == nullptr || etcd_store_->health().alarm.empty()); }};
+  if (cluster_) cluster_->attach_maintenance(ports);
+  maintenance_ = std::make_unique<maintenance::Maintenance>(std::move(ports), maintenance_options());
+  maintenance_->run(scope_);
   counters_->run(scope_);
-  if (side_) side_->run(scope_);
-  if (side_ || ports_.traffic == nullptr) return;
+  if (cluster_) cluster_->run(scope_);
+  if (cluster_ || ports_.traffic == nullptr) return;
   traffic_ = std::make_unique<TrafficWatch>(ports_.clock, *ports_.traffic,
                                             TrafficWatch::Self{.id = identity_.node, .boot = identity_.boot}, nullptr);
   traffic_->run(scope_);
 }
 
-// Until it is done this node claims no blob of the disk, and a restart begins it anew.
+// Verifies all blobs of an unrecognized disk. Until this is done the node claims no replicas, and a restart starts
+// over.
 io::Task<void> RealNode::check_files() {
   constexpr std::uint64_t rate = 200 * MiB;
   constexpr io::Duration pause = std::chrono::seconds(10);
-  constexpr io::Duration long_pause = std::chrono::hours(1);  // after all that can be hashed was
+  // Used when a scrub has finished but could not list some directories.
+  constexpr io::Duration long_pause = std::chrono::hours(1);
   while (check_files_) {
-    auto report = co_await upkeep_->scrub(nullptr, rate);
+    auto report = co_await maintenance_->scrubber().scrub(nullptr, rate);
     if (report && report->unlisted == 0) {
       ports_.log.info(
-          "checked the bytes of this directory",
-          {{"blobs", report->checked}, {"corrupt", report->corrupt.size()}, {"unreadable", report->unreadable.size()}});
+          "verified all blobs in the data directory",
+          {{"blobs", report->checked}, {"corrupt", report->corrupt.size()}, {"count", report->unreadable.size()}});
       identity_.unchecked = false;
-      blobs_->believe_all();
+      blobs_->mark_all_verified();
       check_files_ = false;
       auto stored = co_await store_identity(0);
-      if (!stored) ports_.log.warn("disk.json could not be written", {{"error", stored.error().message}});
+      if (!stored) ports_.log.warn("failed to write disk.json", {{"error", stored.error().message}});
       co_return;
     }
     if (!report && report.error().code == ErrorCode::cancelled) co_return;
-    ports_.log.warn("the bytes of this directory were not all checked; this is tried again",
-                    {{"error", report ? "the disk gives errors for some of its directories" : report.error().message}});
+    ports_.log.warn("failed to verify all blobs in the data directory; retrying",
+                    {{"error", report ? "some blob directories could not be listed" : report.error().message}});
     auto slept = co_await io::sleep_for(report ? long_pause : pause);
     if (!slept) co_return;
   }
@@ -282,62 +292,67 @@ io::Task<Result<void>> RealNode::open() {
   HANSA_CO_CHECK(co_await register_node());
   auto open_stores = [this] { return open_blobs(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
-  start_upkeep();
+  start_maintenance();
   if (check_files_) scope_.spawn("check", check_files());
-  if (options_.reserve > 0 || options_.displaced) scope_.spawn("folder", directory_.watch());
+  if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());
   ready_ = true;
   co_return Result<void>{};
 }
 
 io::Task<void> RealNode::stop() {
   ready_ = false;
-  // A clean stop writes and removes files by their paths. Where the directory is not in its place, the server ends here.
-  auto look = [this] { return directory_.in_place(); };
-  co_await io::blocking(io::Pool::metadata, std::move(look));
-  if (side_) side_->end();
+  // A clean shutdown writes and removes files by path. If the directory was replaced, the server exits here.
+  auto check_directory = [this] { return directory_.in_place(); };
+  co_await io::blocking(io::Pool::metadata, std::move(check_directory));
+  if (cluster_) cluster_->end();
   co_await scope_.close();
   if (registry_) {
-    auto kept = co_await registry_->keep_uploads();
-    if (!kept) ports_.log.warn("uploads without bytes must be begun anew", {{"error", kept.error().message}});
+    auto kept = co_await registry_->persist_uploads();
+    if (!kept)
+      ports_.log.warn("failed to save empty upload sessions; their clients must restart them",
+                      {{"error", kept.error().message}});
   }
   if (counters_) {
     auto put = co_await io::with_deadline(maintenance::last_flush_limit, counters_->last_flush());
-    if (!put) ports_.log.info("the last counted pulls are lost", {{"error", put.error().message}});
+    if (!put) ports_.log.info("failed to save the latest pull counts", {{"error", put.error().message}});
   }
-  if (upkeep_) {
-    const auto measured = std::chrono::duration_cast<std::chrono::milliseconds>(upkeep_->measured());
+  if (maintenance_) {
+    const auto measured =
+        std::chrono::duration_cast<std::chrono::milliseconds>(maintenance_->gc_clock().elapsed_in_tick());
     auto written = co_await store_identity(measured.count());
-    if (!written) ports_.log.warn("disk.json could not be written", {{"error", written.error().message}});
+    if (!written) ports_.log.warn("failed to write disk.json", {{"error", written.error().message}});
   }
   auto close = [this] {
-    // Leaderships and the sign of life end with their leases, so before the store.
-    upkeep_.reset();
+    // Task leaderships and the liveness lease must be released while the store is still open.
+    maintenance_.reset();
     alive_.reset();
     registry_.reset();
     counters_.reset();
-    side_.reset();
+    cluster_.reset();
     blobs_.reset();
     catalog_.reset();
-    if (!single_) return;
-    single_->close();
-    single_.reset();
+    if (!sqlite_store_) return;
+    sqlite_store_->close();
+    sqlite_store_.reset();
     directory_.leave_empty_log();
   };
   co_await io::blocking(io::Pool::metadata, std::move(close));
-  if (shared_) co_await shared_->close();
-  shared_.reset();
+  if (etcd_store_) co_await etcd_store_->close();
+  etcd_store_.reset();
   directory_.unlock();
 }
 
 io::Task<Result<std::uint64_t>> RealNode::back_up(std::string directory) {
-  BackupParts parts{ports_.disk, ports_.log, options_.root, identity_, single_.get(), *blobs_, *upkeep_};
+  BackupParts parts{
+      ports_.disk, ports_.log, options_.root, identity_, sqlite_store_.get(), *blobs_, maintenance_->collection_lock()};
   co_return co_await node::back_up(parts, std::move(directory));
 }
 
 io::Task<Result<std::string>> RealNode::cluster_operation(std::string verb, std::string id) {
-  if (side_) co_return co_await side_->operation(std::move(verb), std::move(id));
-  co_return make_error(ErrorCode::unsupported, Subject::request,
-                       "this node is in no cluster; hansa cluster init makes it the first member of one");
+  if (cluster_) co_return co_await cluster_->operation(std::move(verb), std::move(id));
+  co_return make_error(
+      ErrorCode::unsupported, Subject::request,
+      "this node is not part of a cluster; run `hansa cluster init` to create one with it as the first member");
 }
 
 io::Task<Result<std::unique_ptr<Node>>> Node::start(Ports ports, Options options) {

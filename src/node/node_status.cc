@@ -1,14 +1,14 @@
-// What a node says of itself.
+// Status reports of a node.
 #include "cluster/status/status.h"
 #include "node/real_node.h"
 
 namespace hansa::node {
 
 io::Task<Result<std::string>> RealNode::cluster_status() {
-  if (side_) co_return co_await side_->status();
+  if (cluster_) co_return co_await cluster_->status();
   HANSA_CO_TRY(auto view, catalog_->snapshot());
   HANSA_CO_TRY(auto input, cluster::status_input(view, "", identity_.node));
-  // A single node gives no sign of life: what it would say is known here.
+  // A single node does not publish its load in a liveness record, so add the local values.
   const Status now = status();
   for (auto& member : input.members) {
     member.state.load.uploads = now.uploads;
@@ -27,22 +27,22 @@ Status RealNode::status() {
   if (status.ready = ready(); !ready_) return status;
   status.uploads = registry_->open_uploads();
   status.refused_uploads = registry_->refused_uploads();
-  status.swept_records = upkeep_->swept_records();
-  status.swept_blobs = upkeep_->swept_blobs();
-  status.expired_tags = upkeep_->expired_tags();
+  status.swept_records = maintenance_->collector().swept_records();
+  status.swept_blobs = maintenance_->collector().swept_blobs();
+  status.expired_tags = maintenance_->retention().expired_tags();
   status.corrupt_blobs = corrupt_;
-  status.missing_blobs = upkeep_->missing_blobs();
-  status.scrubbed_bytes = upkeep_->scrubbed_bytes();
-  status.since_scrub = upkeep_->since_scrub();
-  if (shared_) status.metadata = shared_->health();
-  if (side_) {
-    status.view_differences = side_->view_differences();
-    status.redirects = side_->redirects();
-    status.repair = side_->repair();
-    const auto fetched = side_->fetched();
+  status.missing_blobs = maintenance_->scrubber().missing_blobs();
+  status.scrubbed_bytes = maintenance_->scrubber().scrubbed_bytes();
+  status.since_scrub = maintenance_->scrubber().time_since_scrub();
+  if (etcd_store_) status.metadata = etcd_store_->health();
+  if (cluster_) {
+    status.view_differences = cluster_->view_differences();
+    status.redirects = cluster_->redirects();
+    status.repair = cluster_->repair();
+    const auto fetched = cluster_->fetched();
     status.fetched_blobs = fetched.blobs;
     status.fetched_bytes = fetched.bytes;
-    const auto count = side_->count_members();
+    const auto count = cluster_->count_members();
     status.members = count.all;
     status.members_alive = count.alive;
   }

@@ -1,4 +1,4 @@
-// A node as a whole: its start, its end, and what lies between the two when the machine fails.
+// Tests startup, shutdown and crash recovery of a whole node.
 #include <functional>
 
 #include "node/testing/fixture.h"
@@ -12,21 +12,22 @@ TEST(NodeTest, RestartKeepsEverything) {
   const auto begun =
       fixture.run(fixture.registry().begin_upload(fixture.alice(), name("team/app"), oci::Algorithm::sha256)).value();
   io::MemorySource first(as_bytes("hal"));
-  ASSERT_TRUE(fixture.run(fixture.registry().append_upload(fixture.alice(), name("team/app"), begun.session, std::nullopt, first)));
+  ASSERT_TRUE(fixture.run(
+      fixture.registry().append_upload(fixture.alice(), name("team/app"), begun.session, std::nullopt, first)));
   fixture.restart();
   EXPECT_EQ(fixture.pull("team/app", "v1"), body);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("two")), "two");
-  // An upload goes on where it was.
+  // The upload resumes at its offset.
   const auto status = fixture.run(fixture.registry().upload_status(fixture.alice(), name("team/app"), begun.session));
   ASSERT_TRUE(status) << describe(status.error());
   EXPECT_EQ(status->received, 3U);
   io::MemorySource rest(as_bytes("ves"));
-  ASSERT_TRUE(fixture.run(fixture.registry().finish_upload(fixture.alice(), name("team/app"), begun.session, std::nullopt, rest,
-                                                   digest("halves"))));
+  ASSERT_TRUE(fixture.run(fixture.registry().finish_upload(fixture.alice(), name("team/app"), begun.session,
+                                                           std::nullopt, rest, digest("halves"))));
   EXPECT_EQ(fixture.pull_blob("team/app", digest("halves")), "halves");
 }
 
-TEST(NodeTest, PowerCutAfterTheAnswersKeepsEverything) {
+TEST(NodeTest, PowerFailureKeepsAcknowledgedPushes) {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     Fixture fixture(small_options(), seed);
     const std::string body = fixture.push_image("team/app", "v1", {"one", "two"});
@@ -37,7 +38,7 @@ TEST(NodeTest, PowerCutAfterTheAnswersKeepsEverything) {
   }
 }
 
-TEST(NodeTest, PullsAreCountedBesideTheirManifestsAndACleanStopKeepsThem) {
+TEST(NodeTest, PullCountsSurviveCleanShutdown) {
   Fixture fixture;
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   const auto stats = [&fixture] {
@@ -60,18 +61,22 @@ TEST(NodeTest, PullsAreCountedBesideTheirManifestsAndACleanStopKeepsThem) {
 
 TEST(NodeTest, SecondNodeOnTheSameRootIsRefused) {
   Fixture fixture;
-  const Ports ports{
-      .disk = fixture.disk, .clock = fixture.clock, .random = fixture.random, .executor = fixture.executor, .log = fixture.log};
+  const Ports ports{.disk = fixture.disk,
+                    .clock = fixture.clock,
+                    .random = fixture.random,
+                    .executor = fixture.executor,
+                    .log = fixture.log};
   const auto second = fixture.run(Node::start(ports, small_options()));
   EXPECT_TRUE(fails_with(second, ErrorCode::conflict));
-  fixture.push_image("team/app", "v1", {"one"});  // the first is none the worse
+  fixture.push_image("team/app", "v1", {"one"});  // The first node is unaffected.
 }
 
-TEST(NodeTest, StatusCountsWhatIsThere) {
+TEST(NodeTest, StatusCountsRepositoriesManifestsAndUploads) {
   Fixture fixture;
   fixture.push_image("team/app", "v1", {"one"});
   fixture.push_image("team/other", "v1", {"two"});
-  const auto begun = fixture.run(fixture.registry().begin_upload(fixture.alice(), name("team/app"), oci::Algorithm::sha256));
+  const auto begun =
+      fixture.run(fixture.registry().begin_upload(fixture.alice(), name("team/app"), oci::Algorithm::sha256));
   ASSERT_TRUE(begun);
   const Status status = fixture.node->status();
   EXPECT_TRUE(status.ready);
@@ -80,7 +85,7 @@ TEST(NodeTest, StatusCountsWhatIsThere) {
   EXPECT_EQ(status.uploads, 1U);
 }
 
-// ---- damage -----------------------------------------------------------------------------------------------------
+// ---- corruption -------------------------------------------------------------------------------------------------
 
 std::string file_of(const oci::Digest& digest) {
   return "/data/blobs/sha256/" + digest.hex().substr(0, 2) + "/" + digest.hex();
@@ -94,20 +99,21 @@ TEST(NodeTest, DamagedBytesAreReportedAndNotServed) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("two")), to_string(ErrorCode::corrupt));
   EXPECT_EQ(fixture.node->status().corrupt_blobs, 1U);
   EXPECT_EQ(fixture.pull_blob("team/app", digest("one")), "one");
-  // It exists still (P8 works both ways); another push brings its bytes back.
+  // The blob must not be reported as absent, because its record still exists (P8). Pushing it again repairs it.
   EXPECT_EQ(fixture.pull_blob("team/app", digest("two")), to_string(ErrorCode::unavailable));
   fixture.push_blob("team/app", "two");
   EXPECT_EQ(fixture.pull_blob("team/app", digest("two")), "two");
 }
 
-TEST(NodeTest, ScrubFindsDamageThatNobodyReads) {
+TEST(NodeTest, ScrubFindsCorruptionInUnreadBlobs) {
   Fixture fixture;
   fixture.push_image("team/app", "v1", {"one", "two"});
   fixture.disk.flip(file_of(digest("two")), 1);
   std::uint64_t seen = 0;
-  const auto report = fixture.run(fixture.node->scrub([&seen](const blob::ScrubReport& so_far) { seen = so_far.checked; }, 0));
+  const auto report =
+      fixture.run(fixture.node->scrub([&seen](const blob::ScrubReport& so_far) { seen = so_far.checked; }, 0));
   ASSERT_TRUE(report) << describe(report.error());
-  EXPECT_EQ(report->checked, 4U);  // config, two layers, manifest
+  EXPECT_EQ(report->checked, 4U);  // The config, two layers and the manifest.
   EXPECT_EQ(report->corrupt, std::vector{digest("two")});
   EXPECT_EQ(seen, 4U);
 }
@@ -154,13 +160,13 @@ TEST(NodeTest, IdentityOfAnEarlierStartMakesItANewDisk) {
   write_file(fixture, "/data/disk.json", old);
   fixture.start();
   EXPECT_NE(disk_of(read_file(fixture, "/data/disk.json")), disk_of(old));
-  // It serves what it has, and its pushes count.
+  // The node still serves its blobs and accepts pushes.
   EXPECT_NE(fixture.pull("team/app", "v1"), to_string(ErrorCode::not_found));
   fixture.push_image("team/app", "v2", {"two"});
 }
 
-// Its files are believed once all were hashed; a restart amidst that begins anew.
-TEST(NodeTest, ANewDiskIsCheckedToTheEndAlsoOverARestart) {
+// The blobs are trusted only after all have been verified. A restart in between starts over.
+TEST(NodeTest, VerificationOfNewDiskCompletesAcrossRestart) {
   Fixture fixture;
   fixture.push_image("team/app", "v1", {"one", "two"});
   fixture.stop();
@@ -182,7 +188,7 @@ TEST(NodeTest, ANewDiskIsCheckedToTheEndAlsoOverARestart) {
   EXPECT_FALSE(unchecked());
 }
 
-TEST(NodeTest, LostIdentityIsMadeAnew) {
+TEST(NodeTest, LostIdentityIsRecreated) {
   Fixture fixture;
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   fixture.stop();
@@ -192,7 +198,7 @@ TEST(NodeTest, LostIdentityIsMadeAnew) {
   fixture.push_image("team/app", "v2", {"two"});
 }
 
-// Without its catalog every blob would be unnamed, and collection would remove them all.
+// Without the catalog every blob would be unreferenced, and garbage collection would delete them all.
 TEST(NodeTest, LostCatalogStopsTheStart) {
   Fixture fixture;
   fixture.push_image("team/app", "v1", {"one"});
@@ -203,7 +209,7 @@ TEST(NodeTest, LostCatalogStopsTheStart) {
   EXPECT_TRUE(fixture.has_file(digest("one")));
 }
 
-// As a restore that was interrupted leaves it: no file says that there was a registry.
+// An interrupted restore can leave blobs without any file that shows that a registry existed.
 TEST(NodeTest, BlobsWithoutAnyCatalogStopTheStart) {
   Fixture fixture;
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
@@ -220,45 +226,45 @@ TEST(NodeTest, BlobsWithoutAnyCatalogStopTheStart) {
   EXPECT_EQ(fixture.pull("team/app", "v1"), body);
 }
 
-// What is acknowledged from then on would be gone after the restart, and collection would follow the old catalog.
-TEST(NodeTest, ABackupThatIsLaidOverTheDirectoryOfARunningNodeEndsIt) {
-  int told = 0;
+// Otherwise later commits would be lost at the next restart, and garbage collection would use the old catalog.
+TEST(NodeTest, RestoringBackupOverRunningNodeIsDetected) {
+  int displaced_calls = 0;
   Options options = small_options();
-  options.displaced = [&told] { ++told; };
+  options.displaced = [&displaced_calls] { ++displaced_calls; };
   Fixture fixture(options);
   fixture.push_image("team/app", "v1", {"one"});
   ASSERT_TRUE(fixture.run(fixture.node->back_up("/copy")));
   fixture.collect();
-  EXPECT_EQ(told, 0);
+  EXPECT_EQ(displaced_calls, 0);
   ASSERT_TRUE(fixture.disk.rename("/copy/hansa.db", "/data/hansa.db"));
   fixture.run_for(std::chrono::seconds(10));
-  EXPECT_GT(told, 0);
+  EXPECT_GT(displaced_calls, 0);
 }
 
-// The node began a new registry below the mount point: no blob of the real one has a name there.
+// The node created a new registry under the mount point, which references none of the real disk's blobs.
 TEST(NodeTest, ADiskThatIsMountedAfterTheStartIsNotSwept) {
-  int told = 0;
+  int displaced_calls = 0;
   Options options = small_options();
-  options.displaced = [&told] { ++told; };
+  options.displaced = [&displaced_calls] { ++displaced_calls; };
   Fixture fixture(options);
   fixture.push_image("team/app", "v1", {"one"});
   fixture.stop();
   ASSERT_TRUE(fixture.disk.rename("/data", "/real"));
   fixture.start();
   fixture.collect();
-  EXPECT_EQ(told, 0);
+  EXPECT_EQ(displaced_calls, 0);
   ASSERT_TRUE(fixture.disk.rename("/data", "/hidden"));
   ASSERT_TRUE(fixture.disk.rename("/real", "/data"));
   fixture.collect();
-  EXPECT_GT(told, 0);
+  EXPECT_GT(displaced_calls, 0);
   EXPECT_TRUE(fixture.has_file(digest("one")));
-  // So that the end finds its own files.
+  // Put the directory back, so that shutdown finds its own files.
   ASSERT_TRUE(fixture.disk.rename("/data", "/real"));
   ASSERT_TRUE(fixture.disk.rename("/hidden", "/data"));
 }
 
-// A backup has a log then, which replaces that of a crash where it is laid over the directory.
-TEST(NodeTest, ACleanStopLeavesAnEmptyLogThatTheNextStartTakes) {
+// A copy of the directory then includes an empty WAL, which replaces that of a crashed node when it is restored.
+TEST(NodeTest, CleanShutdownLeavesEmptyWal) {
   Fixture fixture;
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   fixture.stop();

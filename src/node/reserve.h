@@ -1,8 +1,8 @@
-// Reserve: space of the disk that is kept for a start. A start must be written down (disk.json, a commit) before
-// anything is served, and on a full disk it could not be: pulls would be down until somebody makes room. So a file of
-// zeros lies in the root; it goes when a start finds no room, and is made again once there is plenty.
+// Maintains a reserve of disk space for startup. A node must write disk.json and a commit before it serves anything, so
+// on a full disk even pulls would be down until an operator freed space. The reserve is a file of zeros in the data
+// directory. A start on a full disk deletes it, and it is recreated when enough space is free.
 //
-// Blocking; one caller at a time.
+// Thread safety: the functions block and must not be called concurrently.
 #pragma once
 
 #include <cstdint>
@@ -14,14 +14,15 @@
 
 namespace hansa::node {
 
-inline constexpr std::uint64_t default_reserve = 8 * MiB;  // bytes
-inline constexpr std::uint64_t reserve_share = 64;         // of the disk at most one part in so many
-inline constexpr std::uint64_t plenty = 8;                 // it is made again when so many times its size are free
+inline constexpr std::uint64_t default_reserve = 8 * MiB;    // In bytes.
+inline constexpr std::uint64_t reserve_disk_fraction = 64;   // The reserve takes at most 1/64 of the disk.
+inline constexpr std::uint64_t reserve_recreate_factor = 8;  // It is recreated when this multiple of its size is free.
 
-// Before a start writes anything: gives the reserve up if less than its size is free, or if nothing can be written.
-// True: the disk says that it has room, so that it cannot be asked when the reserve may be made again.
+// Deletes the reserve if less than its size is free or a test write fails for lack of space. Call before the first
+// write at startup. Returns true if it was deleted although the disk reports free space, as with an exhausted quota.
+// The reported space then cannot be used to decide when to recreate it.
 bool use_reserve(io::Disk& disk, Logger& log, const std::string& root, std::uint64_t bytes);
-// Makes it if it is missing and there is plenty of room. An error leaves none behind.
+// Creates the reserve if it is missing and enough space is free. Leaves no file behind on failure.
 Result<void> keep_reserve(io::Disk& disk, const std::string& root, std::uint64_t bytes);
 
 }  // namespace hansa::node

@@ -1,4 +1,4 @@
-// Space that is kept for a start: it goes when a start finds none, and comes again once there is plenty.
+// Tests that the reserve is released on a full disk and recreated when enough space is free.
 #include "node/reserve.h"
 
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@ namespace hansa::node {
 namespace {
 
 constexpr std::uint64_t disk_bytes = 10 * MiB;
-constexpr std::uint64_t kept = disk_bytes / reserve_share;
+constexpr std::uint64_t kept = disk_bytes / reserve_disk_fraction;
 
 class ReserveTest : public ::testing::Test {
  protected:
@@ -21,7 +21,7 @@ class ReserveTest : public ::testing::Test {
     const auto info = disk.info("/data/reserve");
     return info ? std::optional(info->size) : std::nullopt;
   }
-  void fill_up_to(std::uint64_t left) {
+  void leave_free(std::uint64_t left) {
     auto file = disk.open("/data/images", io::OpenMode::create).value();
     const std::string bytes(disk.space("/data")->available - left, 'i');
     EXPECT_TRUE(file->write(0, as_bytes(bytes)));
@@ -32,31 +32,31 @@ class ReserveTest : public ::testing::Test {
   NullLogger log;
 };
 
-TEST_F(ReserveTest, ASmallDiskKeepsASmallPartOfItself) {
+TEST_F(ReserveTest, IsLimitedToAFractionOfASmallDisk) {
   ASSERT_TRUE(keep_reserve(disk, "/data", default_reserve));
   EXPECT_EQ(reserve(), kept);
 }
 
-TEST_F(ReserveTest, AStartWithRoomLeavesItAndOneWithoutTakesIt) {
+TEST_F(ReserveTest, IsReleasedOnlyWhenDiskIsFull) {
   ASSERT_TRUE(keep_reserve(disk, "/data", default_reserve));
   use_reserve(disk, log, "/data", default_reserve);
   EXPECT_EQ(reserve(), kept);
-  fill_up_to(100);
+  leave_free(100);
   use_reserve(disk, log, "/data", default_reserve);
   EXPECT_FALSE(reserve());
   EXPECT_EQ(disk.space("/data")->available, kept + 100);
 }
 
-// A quota is used up, and the disk says that it has room.
-TEST_F(ReserveTest, AStartThatCannotWriteTakesItWhateverTheDiskSays) {
+// Simulates an exhausted quota, where the disk still reports free space.
+TEST_F(ReserveTest, IsReleasedWhenWritesFailDespiteFreeSpace) {
   ASSERT_TRUE(keep_reserve(disk, "/data", default_reserve));
   disk.fail({.call = sim::Call::write, .code = ErrorCode::out_of_space});
   use_reserve(disk, log, "/data", default_reserve);
   EXPECT_FALSE(reserve());
 }
 
-TEST_F(ReserveTest, ItIsMadeAgainOnlyWhereThereIsPlenty) {
-  fill_up_to(kept * plenty - 1);
+TEST_F(ReserveTest, IsRecreatedOnlyWithEnoughFreeSpace) {
+  leave_free(kept * reserve_recreate_factor - 1);
   ASSERT_TRUE(keep_reserve(disk, "/data", default_reserve));
   EXPECT_FALSE(reserve());
   ASSERT_TRUE(disk.remove("/data/images"));
@@ -64,7 +64,7 @@ TEST_F(ReserveTest, ItIsMadeAgainOnlyWhereThereIsPlenty) {
   EXPECT_EQ(reserve(), kept);
 }
 
-TEST_F(ReserveTest, AnErrorLeavesNoneBehind) {
+TEST_F(ReserveTest, WriteErrorLeavesNoPartialFile) {
   for (std::uint64_t nth = 1; nth <= 4; ++nth) {
     disk.fail({.call = sim::Call::write, .nth = nth, .code = ErrorCode::out_of_space});
     const auto made = keep_reserve(disk, "/data", default_reserve);

@@ -19,8 +19,8 @@ constexpr std::string_view copy_prefix = "view-copy-";
 constexpr std::size_t copy_name_bytes = 8;
 constexpr std::size_t max_question_bytes = 16 * KiB;
 
-// A file read piece by piece on a pool. It has no name any more: its space is free once nobody reads it, however this
-// process ends.
+// Streams a file with reads on the disk pool. The file is already unlinked, so its space is freed even if the process
+// crashes.
 class FileSource final : public io::ByteSource {
  public:
   FileSource(std::unique_ptr<io::File> file, std::atomic<std::size_t>& count) : file_(std::move(file)), count_(count) {}
@@ -44,7 +44,7 @@ nlohmann::json json_of(const meta::etcd::ViewSums& sums) {
   return json;
 }
 
-// Keys travel as hexadecimal: they may be any bytes, and JSON may not.
+// Keys are hex-encoded, because they may contain bytes that JSON strings cannot.
 std::optional<std::string> key_in(const nlohmann::json& json, const char* name) {
   const auto field = json.find(name);
   if (field == json.end() || !field->is_string()) return std::nullopt;
@@ -71,7 +71,7 @@ Result<meta::etcd::ViewSums> decode_sums(std::string_view text) {
   const bool understood = json.is_object() && json.contains("head") && json["head"].is_number_unsigned() &&
                           json.contains("revision") && json["revision"].is_number_unsigned() && json.contains("sums") &&
                           json["sums"].is_object();
-  if (!understood) return make_error(ErrorCode::corrupt, "a peer's sums of its view are not understood");
+  if (!understood) return make_error(ErrorCode::corrupt, "a peer sent malformed view checksums");
   out.head_version = json["head"].get<std::uint64_t>();
   out.revision = json["revision"].get<std::uint64_t>();
   for (const auto& [prefix, sum] : json["sums"].items()) {
@@ -80,15 +80,15 @@ Result<meta::etcd::ViewSums> decode_sums(std::string_view text) {
   return out;
 }
 
-std::string encode_question(const ViewQuestion& question) {
+std::string encode_part_request(const ViewPartRequest& question) {
   auto json = json_of(question.sums);
   json["after"] = hex_encode(as_bytes(question.part.after));
   json["to"] = hex_encode(as_bytes(question.part.to));
   return json.dump();
 }
 
-Result<ViewQuestion> decode_question(std::string_view text) {
-  const auto malformed = [] { return make_error(ErrorCode::invalid, "malformed question about a part of the view"); };
+Result<ViewPartRequest> decode_part_request(std::string_view text) {
+  const auto malformed = [] { return make_error(ErrorCode::invalid, "malformed view.part request"); };
   if (text.size() > max_question_bytes) return malformed();
   auto sums = decode_sums(text);
   if (!sums) return malformed();
@@ -96,8 +96,8 @@ Result<ViewQuestion> decode_question(std::string_view text) {
   auto after = key_in(json, "after");
   auto to = key_in(json, "to");
   if (!after || !to || (!to->empty() && *to <= *after)) return malformed();
-  return ViewQuestion{.part = {.after = *std::move(after), .to = *std::move(to), .limit = view_part_records},
-                      .sums = *std::move(sums)};
+  return ViewPartRequest{.part = {.after = *std::move(after), .to = *std::move(to), .limit = view_part_records},
+                         .sums = *std::move(sums)};
 }
 
 std::vector<std::string> differing(const meta::etcd::ViewSums& mine, const meta::etcd::ViewSums& theirs) {
@@ -112,47 +112,48 @@ std::vector<std::string> differing(const meta::etcd::ViewSums& mine, const meta:
   return out;
 }
 
-bool is_to_load(const std::string& self, const meta::etcd::ViewSums& mine,
-                const std::map<std::string, meta::etcd::ViewSums>& theirs, bool differed_before) {
-  std::size_t with_me = 1;
-  std::map<std::vector<std::pair<std::string, std::string>>, std::size_t> others;  // by what they show
-  bool first = true;                                                               // of those that differ
+bool should_reload(const std::string& self, const meta::etcd::ViewSums& mine,
+                   const std::map<std::string, meta::etcd::ViewSums>& theirs, bool differed_before) {
+  std::size_t agreeing = 1;
+  // Counts the differing peers by their checksums.
+  std::map<std::vector<std::pair<std::string, std::string>>, std::size_t> others;
+  bool first = true;  // Whether this member's id is lower than those of all differing peers.
   for (const auto& [id, sums] : theirs) {
     if (sums.head_version != mine.head_version || mine.head_version == 0) continue;
     if (differing(mine, sums).empty()) {
-      ++with_me;
+      ++agreeing;
       continue;
     }
     ++others[sums.sums];
     first = first && self < id;
   }
-  std::size_t most = 0;
-  for (const auto& [sums, count] : others) most = std::max(most, count);
-  if (most != with_me) return most > with_me;
+  std::size_t largest_other = 0;
+  for (const auto& [sums, count] : others) largest_other = std::max(largest_other, count);
+  if (largest_other != agreeing) return largest_other > agreeing;
   return first || differed_before;
 }
 
-std::string ViewWalk::after() const {
+std::string ViewCursor::after() const {
   const MutexLock guard(mutex_);
   return after_;
 }
 
-bool ViewWalk::differed() const {
+bool ViewCursor::differed() const {
   const MutexLock guard(mutex_);
   return differed_;
 }
 
-void ViewWalk::compared(const std::string& after, const std::string& last, bool differs) {
+void ViewCursor::compared(const std::string& after, const std::string& last, bool differs) {
   const MutexLock guard(mutex_);
   differed_ = differs;
   if (differs) {
     after_ = after;
-  } else if (after_ == after) {  // else a peer has shown another place meanwhile
+  } else if (after_ == after) {  // Otherwise a peer has pointed to another range meanwhile.
     after_ = last;
   }
 }
 
-void ViewWalk::differs_behind(const std::string& after) {
+void ViewCursor::peer_found_difference(const std::string& after) {
   const MutexLock guard(mutex_);
   if (!differed_) after_ = after;
 }
@@ -183,7 +184,8 @@ void ViewExchange::serve(cluster::PeerDispatch& dispatch) {
 io::Task<Result<io::PeerResponse>> ViewExchange::answer_copy() {
   if (copies_.fetch_add(1) >= max_view_copies) {
     --copies_;
-    co_return make_error(ErrorCode::too_many, "this member gives its view to others already; ask another");
+    co_return make_error(ErrorCode::too_many,
+                         "this member is already sending its view to other peers; try another member");
   }
   const std::string path = directory_ + "/" + std::string(copy_prefix) + random_.hex(copy_name_bytes) + ".db";
   auto copy = [this, &path]() -> Result<std::unique_ptr<io::File>> {
@@ -193,7 +195,7 @@ io::Task<Result<io::PeerResponse>> ViewExchange::answer_copy() {
     meta::sqlite::Replica::remove_files(disk_, path);
     return file;
   };
-  auto file = co_await io::blocking(io::Pool::upkeep, std::move(copy));
+  auto file = co_await io::blocking(io::Pool::maintenance, std::move(copy));
   if (!file) {
     --copies_;
     co_return std::move(file).error();
@@ -204,10 +206,10 @@ io::Task<Result<io::PeerResponse>> ViewExchange::answer_copy() {
 }
 
 io::Task<Result<io::PeerResponse>> ViewExchange::answer_part(io::PeerRequest request) {
-  HANSA_CO_TRY(const auto asked, decode_question(request.arguments));
+  HANSA_CO_TRY(const auto asked, decode_part_request(request.arguments));
   auto work = [this, &asked] { return store_.sums(asked.part); };
-  HANSA_CO_TRY(const auto sums, co_await io::blocking(io::Pool::upkeep, std::move(work)));
-  if (!differing(sums, asked.sums).empty()) walk_.differs_behind(asked.part.after);
+  HANSA_CO_TRY(const auto sums, co_await io::blocking(io::Pool::maintenance, std::move(work)));
+  if (!differing(sums, asked.sums).empty()) cursor_.peer_found_difference(asked.part.after);
   co_return io::PeerResponse{.result = encode_sums(sums), .body = nullptr};
 }
 
@@ -218,7 +220,8 @@ io::Task<void> ViewExchange::compare_loop() {
     auto compared = co_await compare();
     if (compared) continue;
     if (compared.error().code == ErrorCode::cancelled) co_return;
-    log_.warn("this view could not be compared with those of other members", {{"error", compared.error().message}});
+    log_.warn("failed to compare this node's view of the metadata with its peers",
+              {{"error", compared.error().message}});
   }
 }
 
@@ -229,19 +232,19 @@ io::Task<Result<meta::etcd::ViewSums>> ViewExchange::ask(io::NodeId peer, std::s
 }
 
 io::Task<Result<void>> ViewExchange::compare() {
-  const meta::sqlite::SumRange part{.after = walk_.after(), .to = {}, .limit = view_part_records};
+  const meta::sqlite::SumRange part{.after = cursor_.after(), .to = {}, .limit = view_part_records};
   auto work = [this, &part] { return store_.sums(part); };
-  HANSA_CO_TRY(const auto mine, co_await io::blocking(io::Pool::upkeep, std::move(work)));
-  if (mine.head_version == 0) co_return Result<void>{};  // it moved meanwhile
-  const std::string question = encode_question({.part = {.after = part.after, .to = mine.last}, .sums = mine});
+  HANSA_CO_TRY(const auto mine, co_await io::blocking(io::Pool::maintenance, std::move(work)));
+  if (mine.head_version == 0) co_return Result<void>{};  // The view changed while it was read.
+  const std::string question = encode_part_request({.part = {.after = part.after, .to = mine.last}, .sums = mine});
   std::map<std::string, meta::etcd::ViewSums> theirs;
   for (const auto& member : members_.members()) {
     if (!member.alive || member.id == members_.self()) continue;
-    auto sums = co_await ask(member.id, question);  // whether a member lives is watched elsewhere
+    auto sums = co_await ask(member.id, question);  // Errors are ignored, because liveness is monitored elsewhere.
     if (!sums && sums.error().code == ErrorCode::cancelled) co_return sums.error();
     if (sums && sums->head_version == mine.head_version) theirs[member.id.value()] = *std::move(sums);
   }
-  if (theirs.empty()) co_return Result<void>{};  // the same part again at the next look
+  if (theirs.empty()) co_return Result<void>{};  // Try the same range again next time.
   std::string peers;
   std::set<std::string> records;
   for (const auto& [id, sums] : theirs) {
@@ -251,15 +254,17 @@ io::Task<Result<void>> ViewExchange::compare() {
     peers += (peers.empty() ? "" : ", ") + id;
     records.insert(prefixes.begin(), prefixes.end());
   }
-  const bool load = !peers.empty() && is_to_load(members_.self().value(), mine, theirs, walk_.differed());
-  walk_.compared(part.after, mine.last, !peers.empty());
+  const bool load = !peers.empty() && should_reload(members_.self().value(), mine, theirs, cursor_.differed());
+  cursor_.compared(part.after, mine.last, !peers.empty());
   if (peers.empty()) co_return Result<void>{};
   std::string names;
   for (const auto& prefix : records) names += (names.empty() ? "" : ", ") + prefix;
-  log_.error(load ? "this view differs from a peer's at the same version; it is loaded anew"
-                  : "this view differs from a peer's at the same version; the peer loads its own anew",
-             {{"peers", peers}, {"records", names}, {"head", mine.head_version}});
-  if (load) store_.resync("it differs from the view of " + peers + " in " + names);
+  log_.error(
+      load ? "this node's view of the metadata differs from a peer's at the same version; reloading this node's view"
+           : "this node's view of the metadata differs from a peer's at the same version; the peer is expected to "
+             "reload its view",
+      {{"peers", peers}, {"key_prefixes", names}, {"head_version", mine.head_version}});
+  if (load) store_.resync("the view differs from that of " + peers + " in " + names);
   co_return Result<void>{};
 }
 

@@ -1,13 +1,15 @@
-// What members do with each other's views (traps T11 and T13): each minute all compare hash sums, since a view that
-// went wrong silently would answer wrongly for ever. Of those that stand at the same version of `head` and differ the
-// fewer load their views anew from the truth, and one after the other where they are as many: a view that is loading
-// answers nothing. A member also hands out a copy of its file to who was away too long (view_fetch.h).
+// ViewExchange compares this node's view with those of its peers, because a view that has silently diverged would give
+// wrong answers indefinitely (T11, T13). Once a minute, each member compares checksums with the peers that are at the
+// same version of `head`. If they differ, the minority reloads its view from etcd. On a tie the members reload one
+// after another, because a view cannot serve reads while it loads.
 //
-// A large view is compared part by part, one each minute: to read all of it takes long, and a commit meanwhile makes
-// the comparison void. Each member goes its own way through the keys; who differs from another looks where it looks.
+// A large view is compared one key range per minute. Reading all of it would take long, and any commit in between would
+// invalidate the comparison. Each member moves through the keys independently, but jumps to a range in which a peer has
+// found a difference.
 //
-// Verbs served: view.copy, view.part (cluster/peer_dispatch.h). Everything given outlives it. Loops run in the node's
-// scope; nothing here is on a request's path.
+// It also serves copies of the view to members that were offline for too long (view_fetch.h). The peer verbs are
+// view.copy and view.part (cluster/peer_dispatch.h). Nothing here is on the path of a client request. All constructor
+// arguments must outlive the object.
 #pragma once
 
 #include <atomic>
@@ -16,36 +18,39 @@
 #include <string>
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "cluster/membership/membership.h"
 #include "cluster/peer_dispatch.h"
 #include "io/disk.h"
 #include "io/random.h"
 #include "meta/etcd/store.h"
-#include "base/mutex.h"
 
 namespace hansa::node {
 
 inline constexpr io::Duration compare_views_every = std::chrono::minutes(1);
 inline constexpr io::Duration view_sums_deadline = std::chrono::seconds(30);
-// Records in one part. Members that disagree on it would differ where their records do not: another number needs
-// another verb.
+// Records per compared range. All members must use the same value, or equal views would appear to differ. Changing it
+// requires a new peer verb.
 inline constexpr std::size_t view_part_records = 50'000;
-inline constexpr std::size_t max_view_copies = 2;  // served at the same time; more are too_many
+// Concurrent view.copy requests. Further ones fail with ErrorCode::too_many.
+inline constexpr std::size_t max_view_copies = 2;
 
-// Which part of the view a member compares next. Thread-safe.
-class ViewWalk {
+// Tracks which key range of the view to compare next.
+//
+// Thread safety: all methods are thread-safe.
+class ViewCursor {
  public:
-  std::string after() const;  // the part begins behind this key
-  bool differed() const;      // at the last look
-  // The part behind `after`, up to `last`, was compared. One that differs is looked at again, until it does not.
+  std::string after() const;  // Returns the key after which the next range starts.
+  bool differed() const;      // Returns true if the last comparison found a difference.
+  // Records the result for the range (after, last]. A range that differs is compared again until it matches.
   void compared(const std::string& after, const std::string& last, bool differs);
-  // A peer found a difference behind `after`. Who has one to look at already stays there.
-  void differs_behind(const std::string& after);
+  // Moves to the range in which a peer found a difference, unless this node is already rechecking another one.
+  void peer_found_difference(const std::string& after);
 
  private:
   mutable Mutex mutex_;
-  std::string after_;
-  bool differed_ = false;
+  std::string after_ HANSA_GUARDED_BY(mutex_);
+  bool differed_ HANSA_GUARDED_BY(mutex_) = false;
 };
 
 class ViewExchange {
@@ -54,11 +59,11 @@ class ViewExchange {
                const cluster::Membership& members, meta::etcd::Store& store, std::string directory);
 
   void serve(cluster::PeerDispatch& dispatch);
-  // Compares with the peers for as long as the task lives.
+  // Compares the view with the peers' periodically, until cancelled.
   io::Task<void> compare_loop();
-  // Copies that an earlier process left. Blocks; before the node serves.
+  // Removes copies of the view that a previous run left behind. Blocks. Call before the node serves.
   static void remove_leftovers(io::Disk& disk, const std::string& directory);
-  // Differences found since the start.
+  // Returns the number of differences found since the start.
   std::uint64_t differences() const { return differences_; }
 
  private:
@@ -76,24 +81,26 @@ class ViewExchange {
   std::string directory_;
   std::atomic<std::size_t> copies_ = 0;
   std::atomic<std::uint64_t> differences_ = 0;
-  ViewWalk walk_;
+  ViewCursor cursor_;
 };
 
-// The sums as a peer sends them, and back. corrupt: not understood.
+// Convert checksums to and from the JSON of view.part. Decoding fails with ErrorCode::corrupt on malformed input.
 std::string encode_sums(const meta::etcd::ViewSums& sums);
 Result<meta::etcd::ViewSums> decode_sums(std::string_view text);
-// What a peer is asked: its sums of the same keys, given mine. invalid: malformed, or too long.
-struct ViewQuestion {
+// A view.part request: a key range and the sender's checksums of it. Decoding fails with ErrorCode::invalid if it is
+// malformed or too long.
+struct ViewPartRequest {
   meta::sqlite::SumRange part;
   meta::etcd::ViewSums sums;
 };
-std::string encode_question(const ViewQuestion& question);
-Result<ViewQuestion> decode_question(std::string_view text);
-// Prefixes in which two views differ; empty also when they stand at different versions and cannot be compared.
+std::string encode_part_request(const ViewPartRequest& question);
+Result<ViewPartRequest> decode_part_request(std::string_view text);
+// Returns the key prefixes in which two views differ. Returns none if they are at different versions and cannot be
+// compared.
 std::vector<std::string> differing(const meta::etcd::ViewSums& mine, const meta::etcd::ViewSums& theirs);
-// Whether this member is to load its view anew, after it was compared with these. `differed_before`: at the last look
-// too, so that it is its turn where nobody can say who is wrong.
-bool is_to_load(const std::string& self, const meta::etcd::ViewSums& mine,
-                const std::map<std::string, meta::etcd::ViewSums>& theirs, bool differed_before);
+// Returns true if this member should reload its view, given the peers' checksums. On a tie the member with the lowest
+// id reloads first. The others reload if the previous comparison differed too (`differed_before`).
+bool should_reload(const std::string& self, const meta::etcd::ViewSums& mine,
+                   const std::map<std::string, meta::etcd::ViewSums>& theirs, bool differed_before);
 
 }  // namespace hansa::node

@@ -1,4 +1,4 @@
-// Who loads its view anew where views differ, and which part of them is compared when.
+// Tests which member reloads when views differ, and the order in which key ranges are compared.
 #include "node/view_exchange.h"
 
 #include <gtest/gtest.h>
@@ -17,23 +17,24 @@ Sums showing(const std::string& tags, std::uint64_t head = 7) {
 
 bool loads(const std::string& self, const Sums& mine, const std::map<std::string, Sums>& theirs,
            bool differed_before = false) {
-  return is_to_load(self, mine, theirs, differed_before);
+  return should_reload(self, mine, theirs, differed_before);
 }
 
-// All would discard theirs at once, and nobody answered until the loads end.
-TEST(ViewExchange, OfThreeOnlyTheOneThatDiffersFromTheTwoLoadsItsViewAnew) {
+// If all members reloaded at once, none could serve reads until the loads finish.
+TEST(ViewExchange, OnlyTheMinorityReloads) {
   EXPECT_TRUE(loads("c", showing("wrong"), {{"a", showing("right")}, {"b", showing("right")}}));
   EXPECT_FALSE(loads("a", showing("right"), {{"b", showing("right")}, {"c", showing("wrong")}}, true));
   EXPECT_FALSE(loads("b", showing("right"), {{"a", showing("right")}, {"c", showing("wrong")}}, true));
 }
 
-TEST(ViewExchange, WhereNobodyCanSayWhoIsWrongOneAfterTheOtherLoads) {
+TEST(ViewExchange, OnTieMembersReloadOneAfterAnother) {
   EXPECT_TRUE(loads("a", showing("one"), {{"b", showing("other")}}));
   EXPECT_FALSE(loads("b", showing("other"), {{"a", showing("one")}}));
-  EXPECT_TRUE(loads("b", showing("other"), {{"a", showing("one")}}, true)) << "it differs still: its turn";
+  EXPECT_TRUE(loads("b", showing("other"), {{"a", showing("one")}}, true))
+      << "the views still differ, so b reloads next";
 }
 
-TEST(ViewExchange, ViewsAtOtherVersionsSayNothing) {
+TEST(ViewExchange, ViewsAtOtherVersionsAreIgnored) {
   EXPECT_FALSE(loads("b", showing("other", 8), {{"a", showing("one")}, {"c", showing("other", 8)}}, true));
   EXPECT_TRUE(loads("c", showing("wrong"), {{"a", showing("right")}, {"b", showing("right")}, {"d", showing("x", 8)}}));
 }
@@ -44,48 +45,50 @@ TEST(ViewExchange, ThreeThatAllDifferLoadOneAfterTheOther) {
   EXPECT_FALSE(loads("d", showing("1"), others));
 }
 
-TEST(ViewExchange, PartsAreComparedInTurnAndOneThatDiffersUntilItDoesNot) {
-  ViewWalk walk;
-  walk.compared("", "m", false);
-  EXPECT_EQ(walk.after(), "m");
-  walk.compared("m", "t", true);
-  EXPECT_EQ(walk.after(), "m");
-  EXPECT_TRUE(walk.differed());
-  walk.differs_behind("c");
-  EXPECT_EQ(walk.after(), "m") << "one difference after the other";
-  walk.compared("m", "t", false);
-  EXPECT_EQ(walk.after(), "t");
-  walk.compared("t", "", false);
-  EXPECT_EQ(walk.after(), "") << "from the beginning again";
+TEST(ViewExchange, RangesAreComparedInOrderAndRepeatedWhileTheyDiffer) {
+  ViewCursor cursor;
+  cursor.compared("", "m", false);
+  EXPECT_EQ(cursor.after(), "m");
+  cursor.compared("m", "t", true);
+  EXPECT_EQ(cursor.after(), "m");
+  EXPECT_TRUE(cursor.differed());
+  cursor.peer_found_difference("c");
+  EXPECT_EQ(cursor.after(), "m") << "the current difference is resolved first";
+  cursor.compared("m", "t", false);
+  EXPECT_EQ(cursor.after(), "t");
+  cursor.compared("t", "", false);
+  EXPECT_EQ(cursor.after(), "") << "the cursor wraps around";
 }
 
-// Else the one that is wrong would come there hours later, and the other load its own again and again meanwhile.
-TEST(ViewExchange, WhereAPeerFoundADifferenceThisOneLooksNext) {
-  ViewWalk walk;
-  walk.differs_behind("m");
-  EXPECT_EQ(walk.after(), "m");
-  walk.compared("", "c", false);
-  EXPECT_EQ(walk.after(), "m") << "a look that had begun before";
-  EXPECT_FALSE(walk.differed());
+// Otherwise the diverged member would reach that range hours later, while the correct one kept reloading its own view.
+TEST(ViewExchange, JumpsToRangeWherePeerFoundDifference) {
+  ViewCursor cursor;
+  cursor.peer_found_difference("m");
+  EXPECT_EQ(cursor.after(), "m");
+  cursor.compared("", "c", false);
+  EXPECT_EQ(cursor.after(), "m") << "a comparison that began earlier must not move the cursor";
+  EXPECT_FALSE(cursor.differed());
 }
 
-TEST(ViewExchange, QuestionsOfPeersAreReadWithinBounds) {
+TEST(ViewExchange, RequestsAreValidated) {
   const std::string odd = "tag/\xff\x01";
-  const auto read = decode_question(encode_question({.part = {.after = "link/a", .to = odd}, .sums = showing("x")}));
+  const auto read =
+      decode_part_request(encode_part_request({.part = {.after = "link/a", .to = odd}, .sums = showing("x")}));
   ASSERT_TRUE(read);
   EXPECT_EQ(read->part.after, "link/a");
   EXPECT_EQ(read->part.to, odd);
   EXPECT_EQ(read->part.limit, view_part_records);
   EXPECT_EQ(read->sums.sums, showing("x").sums);
-  EXPECT_TRUE(decode_question(encode_question({.part = {.after = "b", .to = ""}, .sums = {}}))) << "to the end";
-  EXPECT_FALSE(decode_question(encode_question({.part = {.after = "b", .to = "a"}, .sums = {}})));
-  EXPECT_FALSE(decode_question(encode_question({.part = {.after = std::string(20'000, 'a'), .to = ""}, .sums = {}})));
-  EXPECT_FALSE(decode_question("{}"));
-  EXPECT_FALSE(decode_question(R"({"head":1,"revision":1,"sums":{},"after":"6","to":""})"));
-  EXPECT_FALSE(decode_question(R"({"head":1,"revision":1,"sums":{},"after":"6x","to":""})"));
+  EXPECT_TRUE(decode_part_request(encode_part_request({.part = {.after = "b", .to = ""}, .sums = {}}))) << "to the end";
+  EXPECT_FALSE(decode_part_request(encode_part_request({.part = {.after = "b", .to = "a"}, .sums = {}})));
+  EXPECT_FALSE(
+      decode_part_request(encode_part_request({.part = {.after = std::string(20'000, 'a'), .to = ""}, .sums = {}})));
+  EXPECT_FALSE(decode_part_request("{}"));
+  EXPECT_FALSE(decode_part_request(R"({"head":1,"revision":1,"sums":{},"after":"6","to":""})"));
+  EXPECT_FALSE(decode_part_request(R"({"head":1,"revision":1,"sums":{},"after":"6x","to":""})"));
 }
 
-TEST(ViewExchange, CopiesThatAnEarlierProcessLeftAreRemovedAndNothingElse) {
+TEST(ViewExchange, RemovesOnlyLeftoverCopies) {
   sim::World world({.seed = 1});
   sim::SimDisk disk(world, "node");
   ASSERT_TRUE(disk.make_directories("/data"));

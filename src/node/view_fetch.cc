@@ -9,16 +9,16 @@
 namespace hansa::node {
 namespace {
 
-constexpr std::size_t piece_bytes = 256 * KiB;
+constexpr std::size_t download_buffer_bytes = 256 * KiB;
 
-Error nobody() {
-  return make_error(ErrorCode::not_found, "no member gave a copy of its view");
+Error no_peer_error() {
+  return make_error(ErrorCode::not_found, "no peer provided a copy of its view");
 }
 
 }  // namespace
 
-ViewFetch::ViewFetch(io::Disk& disk, Logger& log, io::PeerNetwork& peers, PeerDirectory* peer_directory, std::string self,
-                     std::string directory)
+ViewFetch::ViewFetch(io::Disk& disk, Logger& log, io::PeerNetwork& peers, PeerDirectory* peer_directory,
+                     std::string self, std::string directory)
     : disk_(disk),
       log_(log),
       peers_(peers),
@@ -32,13 +32,13 @@ Result<std::vector<ViewFetch::Peer>> ViewFetch::peers_of(std::unique_ptr<meta::s
   HANSA_TRY(const auto nodes, view.nodes());
   std::vector<Peer> out;
   for (const auto& node : nodes) {
-    if (node.id == self_ || node.record.state == "gone") continue;
+    if (node.id == self_ || node.record.state == catalog::NodeState::gone) continue;
     out.push_back({.id = io::NodeId(node.id), .address = node.record.addresses.peer});
   }
   return out;
 }
 
-// At a start nobody has told the network yet where the members are.
+// During startup the peer network does not know the members' addresses yet.
 void ViewFetch::make_reachable(const std::vector<Peer>& peers) {
   if (peer_directory_ == nullptr || peer_directory_->is_set()) return;
   std::map<io::NodeId, std::string> addresses;
@@ -58,28 +58,28 @@ io::Task<Result<std::string>> ViewFetch::fetch(std::unique_ptr<meta::sqlite::Rea
   for (const auto& peer : peers) {
     auto copied = co_await copy_from(peer.id, path);
     if (copied) {
-      log_.info("took a copy of a member's view", {{"member", peer.id.value()}});
+      log_.info("copied the view of the metadata from a peer", {{"peer", peer.id.value()}});
       co_return path;
     }
-    log_.debug("a member gave no copy of its view", {{"member", peer.id.value()}, {"error", copied.error().message}});
+    log_.debug("failed to copy the view from a peer", {{"peer", peer.id.value()}, {"error", copied.error().message}});
     if (copied.error().code == ErrorCode::cancelled) co_return std::move(copied).error();
   }
-  co_return nobody();
+  co_return no_peer_error();
 }
 
 io::Task<Result<void>> ViewFetch::copy_from(io::NodeId peer, std::string path) {
   auto call = peers_.call(std::move(peer), {.verb = "view.copy", .arguments = "{}", .body = nullptr});
-  HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_copy_answer, std::move(call)));
-  if (!answer.body) co_return make_error(ErrorCode::corrupt, "the answer has no body");
+  HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_copy_first_byte_timeout, std::move(call)));
+  if (!answer.body) co_return make_error(ErrorCode::corrupt, "the peer's response has no body");
   auto make = [this, &path]() -> Result<std::unique_ptr<io::File>> {
-    meta::sqlite::Replica::remove_files(disk_, path);  // what an earlier process left
+    meta::sqlite::Replica::remove_files(disk_, path);  // A previous run may have left these files.
     return disk_.open(path, io::OpenMode::create_private);
   };
   HANSA_CO_TRY(const auto file, co_await io::blocking(io::Pool::disk, std::move(make)));
-  std::vector<std::byte> piece(piece_bytes);
+  std::vector<std::byte> piece(download_buffer_bytes);
   std::uint64_t at = 0;
   while (true) {
-    HANSA_CO_TRY(const std::size_t got, co_await io::with_deadline(view_copy_stall, answer.body->read(piece)));
+    HANSA_CO_TRY(const std::size_t got, co_await io::with_deadline(view_copy_stall_timeout, answer.body->read(piece)));
     if (got == 0) co_return Result<void>{};
     auto write = [&] { return file->write(at, ConstBytes(piece).first(got)); };
     HANSA_CO_CHECK(co_await io::blocking(io::Pool::disk, std::move(write)));

@@ -1,9 +1,10 @@
-// ViewFetch: where a member that was away too long gets a newer view (the store's history does not reach back to it any
-// more): a copy of another member's file, so that etcd is not read whole by everybody who comes back.
+// ViewFetch downloads a peer's view when this node was offline for so long that etcd has compacted the history it
+// needs. This spares etcd a full read of all keys by every returning member.
 //
-// The stale view names the members and where they are. Its copy is believed as far as its file's checks go; the store
-// then compares its head with etcd's at that very revision before anything is answered from it.
-// Thread rule: the node's executor. Everything given outlives it.
+// The members and their addresses come from the stale view. The copy is protected by its page checksums. Before it
+// serves any read, the store also compares its `head` with etcd's at the same revision.
+//
+// Thread safety: use it on the node's executor. All constructor arguments must outlive the object.
 #pragma once
 
 #include <memory>
@@ -18,17 +19,19 @@
 
 namespace hansa::node {
 
-inline constexpr io::Duration view_copy_answer = std::chrono::seconds(30);  // until the first byte: the peer copies
-inline constexpr io::Duration view_copy_stall = std::chrono::seconds(10);   // without a byte
+// The time to the first byte, during which the peer makes its copy.
+inline constexpr io::Duration view_copy_first_byte_timeout = std::chrono::seconds(30);
+inline constexpr io::Duration view_copy_stall_timeout = std::chrono::seconds(10);  // The longest pause between bytes.
 inline constexpr std::string_view fetched_view_name = "view-fetched.db";
 
 class ViewFetch {
  public:
-  // `peer_directory` may be null: the network knows by itself. `directory` takes the file.
+  // `peer_directory` is null if the network resolves node ids by itself. The copy is stored in `directory`.
   ViewFetch(io::Disk& disk, Logger& log, io::PeerNetwork& peers, PeerDirectory* peer_directory, std::string self,
             std::string directory);
 
-  // The path of a copy, which the caller removes. not_found: no member gave one.
+  // Returns the path of the copy, which the caller must remove. Fails with ErrorCode::not_found if no peer provides
+  // one.
   io::Task<Result<std::string>> fetch(std::unique_ptr<meta::sqlite::ReadTransaction> stale);
 
  private:

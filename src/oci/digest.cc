@@ -22,14 +22,14 @@ const AlgorithmInfo& info_of(Algorithm algorithm) {
   return algorithms[static_cast<std::size_t>(algorithm)];
 }
 
-// Upper-case letters are no digits here: a digest has one spelling (image-spec, descriptor.md#sha-256).
+// Rejects upper case, so that each digest has one spelling (image-spec, descriptor.md#sha-256).
 int lower_hex_value(char c) {
   if (c >= '0' && c <= '9') return c - '0';
   if (c >= 'a' && c <= 'f') return c - 'a' + 10;
   return -1;
 }
 
-// Fetched once per process: looking an algorithm up takes locks in OpenSSL 3.
+// Fetches the algorithms once, because a lookup takes locks in OpenSSL 3.
 const EVP_MD* evp_of(Algorithm algorithm) {
   static const std::array<const EVP_MD*, 3> fetched = {EVP_MD_fetch(nullptr, "SHA2-256", nullptr),
                                                        EVP_MD_fetch(nullptr, "SHA2-384", nullptr),
@@ -39,10 +39,10 @@ const EVP_MD* evp_of(Algorithm algorithm) {
   return md;
 }
 
-Error bad_digest(std::string_view text, std::string_view why) {
-  constexpr std::size_t shown = 160;
+Error bad_digest(std::string_view text, std::string_view reason) {
+  constexpr std::size_t max_quoted = 160;
   return make_error(ErrorCode::invalid, Subject::digest,
-                    "\"" + std::string(text.substr(0, shown)) + "\" is not a digest: " + std::string(why));
+                    "\"" + std::string(text.substr(0, max_quoted)) + "\" is not a digest: " + std::string(reason));
 }
 
 }  // namespace
@@ -114,7 +114,7 @@ std::string Digest::text() const {
 
 struct Hasher::State {
   EVP_MD_CTX* running = EVP_MD_CTX_new();
-  EVP_MD_CTX* finishing = EVP_MD_CTX_new();  // a copy is finished, so that `running` can go on
+  EVP_MD_CTX* finishing = EVP_MD_CTX_new();  // digest() finalizes a copy, so that `running` can continue.
   State() = default;
   State(const State&) = delete;
   State& operator=(const State&) = delete;
@@ -147,7 +147,7 @@ Digest Hasher::digest() const {
 
 }  // namespace hansa::oci
 
-// A digest is uniformly distributed already: its first bytes are as good a hash as any.
+// A digest is already uniformly distributed, so its first bytes make a good hash.
 std::size_t std::hash<hansa::oci::Digest>::operator()(const hansa::oci::Digest& digest) const noexcept {
   std::size_t value = 0;
   std::memcpy(&value, digest.hash().data(), sizeof value);

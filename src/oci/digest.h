@@ -1,5 +1,5 @@
-// Digest: the name of content: algorithm ":" hexadecimal hash (image-spec, descriptor.md#digests).
-// Parsed once at the edge; below `api` a digest is this type, never a string. Cheap to copy (64 hash bytes inline).
+// A Digest identifies content as "<algorithm>:<hex hash>" (image-spec, descriptor.md#digests). The `api` module parses
+// digests once, and all other modules use this type instead of strings. The hash is stored inline, so copies are cheap.
 #pragma once
 
 #include <array>
@@ -18,18 +18,19 @@ namespace hansa::oci {
 enum class Algorithm : std::uint8_t { sha256, sha384, sha512 };
 
 std::string_view to_string(Algorithm algorithm);
-std::size_t hash_size(Algorithm algorithm);  // bytes
-// invalid(digest) for algorithms that are not known.
+std::size_t hash_size(Algorithm algorithm);  // In bytes.
+// Parses an algorithm name. Fails with invalid(digest) if it is unknown.
 Result<Algorithm> parse_algorithm(std::string_view text);
 
 class Digest {
  public:
-  Digest() = default;  // sha256 of zeros; only a placeholder
-  // "sha256:<64 lower-case hex>" and likewise for sha384 and sha512; anything else is invalid(digest).
+  Digest() = default;  // A placeholder: sha256 with an all-zero hash.
+  // Parses "sha256:<64 lower-case hex digits>" or the sha384 or sha512 equivalent. Fails with invalid(digest)
+  // otherwise.
   static Result<Digest> parse(std::string_view text);
   // REQUIRES: hash.size() == hash_size(algorithm).
   static Digest of_hash(Algorithm algorithm, ConstBytes hash);
-  // The digest of `content`.
+  // Hashes `content`.
   static Digest compute(Algorithm algorithm, ConstBytes content);
 
   Algorithm algorithm() const { return algorithm_; }
@@ -45,7 +46,7 @@ class Digest {
   std::array<std::byte, 64> hash_{};
 };
 
-// A running hash. Not thread-safe; movable. Hash state is never persisted (design review, H12).
+// Computes a digest incrementally. Its state is never persisted (H12). Not thread-safe.
 class Hasher {
  public:
   explicit Hasher(Algorithm algorithm);
@@ -53,7 +54,7 @@ class Hasher {
   Hasher(Hasher&&) noexcept;
   Hasher& operator=(Hasher&&) noexcept;
   void update(ConstBytes data);
-  // The digest of everything so far. Does not end the hash: more may follow.
+  // Returns the digest of the data so far. More data may be added afterwards.
   Digest digest() const;
   Algorithm algorithm() const { return algorithm_; }
 

@@ -23,7 +23,7 @@ TEST(Digest, ComputesTheVectorsOfFips180) {
             "2192992a274fc1a836ba3c23a3feebbd454d4423643ce80e2a9ac94fa54ca49f");
 }
 
-TEST(Digest, ParsesWhatItWrites) {
+TEST(Digest, RoundTripsThroughText) {
   for (const auto algorithm : {Algorithm::sha256, Algorithm::sha384, Algorithm::sha512}) {
     const Digest digest = Digest::compute(algorithm, as_bytes("x"));
     const auto parsed = Digest::parse(digest.text());
@@ -58,14 +58,14 @@ TEST(Digest, OrdersByAlgorithmAndBytes) {
   EXPECT_LT(*b, *c);
 }
 
-TEST(Hasher, GivesTheSameDigestForAnyPieces) {
+TEST(Hasher, DigestIsIndependentOfInputSplits) {
   const std::string text(100'000, 'q');
   Hasher hasher(Algorithm::sha512);
   for (std::size_t at = 0; at < text.size(); at += 777) hasher.update(as_bytes(std::string_view(text).substr(at, 777)));
   EXPECT_EQ(hasher.digest(), Digest::compute(Algorithm::sha512, as_bytes(text)));
 }
 
-TEST(Hasher, GoesOnAfterADigestWasTaken) {
+TEST(Hasher, AcceptsMoreDataAfterDigest) {
   Hasher hasher(Algorithm::sha256);
   EXPECT_EQ(hasher.digest(), Digest::compute(Algorithm::sha256, {}));
   hasher.update(as_bytes("ab"));

@@ -9,12 +9,12 @@ namespace {
 using Token = Glob::Token;
 using Component = Glob::Component;
 
-Error bad(std::string_view pattern, std::string_view why) {
+Error bad_pattern(std::string_view pattern, std::string_view reason) {
   return make_error(ErrorCode::invalid, Subject::config,
-                    "\"" + std::string(pattern) + "\" is no valid pattern: " + std::string(why));
+                    "\"" + std::string(pattern) + "\" is not a valid pattern: " + std::string(reason));
 }
 
-// Where the class that opens at `at` ends (its ']'), or npos. A ']' right after the opening is an empty class.
+// Returns the index of the ']' that closes the class opened at `at`, or npos. "[]" is an empty class.
 std::size_t class_end(std::string_view text, std::size_t at) {
   for (std::size_t i = at + 1; i < text.size(); ++i) {
     if (text[i] == '\\') {
@@ -32,7 +32,7 @@ struct Brace {
   std::vector<std::string> choices;
 };
 
-// The first outermost {…} of the text. An error: it never closes.
+// Returns the first outermost brace group, if any. Fails if braces or brackets are unbalanced.
 Result<std::optional<Brace>> first_brace(std::string_view text) {
   Brace found;
   std::size_t depth = 0;
@@ -44,7 +44,7 @@ Result<std::optional<Brace>> first_brace(std::string_view text) {
       length = std::min<std::size_t>(2, text.size() - i);
     } else if (c == '[') {
       const std::size_t end = class_end(text, i);
-      if (end == std::string_view::npos) return bad(text, "'[' is never closed");
+      if (end == std::string_view::npos) return bad_pattern(text, "'[' is never closed");
       length = end - i + 1;
     } else if (c == '{') {
       if (depth++ == 0) {
@@ -52,7 +52,7 @@ Result<std::optional<Brace>> first_brace(std::string_view text) {
         continue;
       }
     } else if (c == '}') {
-      if (depth == 0) return bad(text, "'}' without '{'");
+      if (depth == 0) return bad_pattern(text, "'}' without '{'");
       if (--depth == 0) {
         found.close = i;
         found.choices.push_back(choice);
@@ -65,11 +65,11 @@ Result<std::optional<Brace>> first_brace(std::string_view text) {
     if (depth > 0) choice += text.substr(i, length);
     i += length - 1;
   }
-  if (depth > 0) return bad(text, "'{' is never closed");
+  if (depth > 0) return bad_pattern(text, "'{' is never closed");
   return std::optional<Brace>();
 }
 
-// Writes the braces out: "a{b,c}" becomes "ab" and "ac".
+// Expands braces, so "a{b,c}" becomes "ab" and "ac".
 Result<std::vector<std::string>> expand(std::string_view pattern) {
   std::vector<std::string> open{std::string(pattern)};
   std::vector<std::string> done;
@@ -85,7 +85,8 @@ Result<std::vector<std::string>> expand(std::string_view pattern) {
       }
     }
     if (open.size() + done.size() > max_glob_alternatives) {
-      return bad(pattern, "its braces stand for more than " + std::to_string(max_glob_alternatives) + " patterns");
+      return bad_pattern(pattern,
+                         "its braces expand to more than " + std::to_string(max_glob_alternatives) + " patterns");
     }
   }
   return done;
@@ -97,7 +98,7 @@ Result<Token> compile_class(std::string_view inside) {
     token.negated = true;
     inside.remove_prefix(1);
   }
-  if (inside.empty()) return bad(inside, "an empty class []");
+  if (inside.empty()) return bad_pattern(inside, "an empty class []");
   std::size_t i = 0;
   const auto next = [&]() -> char {
     if (inside[i] == '\\' && i + 1 < inside.size()) ++i;
@@ -110,7 +111,7 @@ Result<Token> compile_class(std::string_view inside) {
       ++i;
       high = next();
     }
-    if (high < low) return bad(inside, "a range of a class runs backwards");
+    if (high < low) return bad_pattern(inside, "a range of a class runs backwards");
     token.ranges.emplace_back(low, high);
   }
   return token;
@@ -131,19 +132,19 @@ Result<Component> compile_component(std::string_view text) {
       component.tokens.push_back({.kind = Token::Kind::any, .ranges = {}});
     } else if (c == '[') {
       const std::size_t end = class_end(text, i);
-      if (end == std::string_view::npos) return bad(text, "'[' is never closed within its path component");
+      if (end == std::string_view::npos) return bad_pattern(text, "'[' is never closed within its path component");
       HANSA_TRY(auto token, compile_class(text.substr(i + 1, end - i - 1)));
       component.tokens.push_back(std::move(token));
       i = end;
     } else {
-      if (c == '\\' && ++i == text.size()) return bad(text, "it ends with a lone backslash");
+      if (c == '\\' && ++i == text.size()) return bad_pattern(text, "it ends with a lone backslash");
       component.tokens.push_back({.kind = Token::Kind::literal, .literal = text[i], .ranges = {}});
     }
   }
   return component;
 }
 
-bool fits(const Token& token, char c) {
+bool glob_matches(const Token& token, char c) {
   switch (token.kind) {
     case Token::Kind::literal: return token.literal == c;
     case Token::Kind::any: return true;
@@ -155,8 +156,8 @@ bool fits(const Token& token, char c) {
   return inside != token.negated;
 }
 
-// Only the last star is ever tried again, since an earlier one could not do better.
-bool fits(const std::vector<Token>& tokens, std::string_view text) {
+// Backtracks only to the most recent star, because retrying an earlier one cannot produce more matches.
+bool glob_matches(const std::vector<Token>& tokens, std::string_view text) {
   std::size_t t = 0;
   std::size_t i = 0;
   std::size_t star = std::string_view::npos;
@@ -165,7 +166,7 @@ bool fits(const std::vector<Token>& tokens, std::string_view text) {
     if (t < tokens.size() && tokens[t].kind == Token::Kind::star) {
       star = t++;
       star_text = i;
-    } else if (t < tokens.size() && fits(tokens[t], text[i])) {
+    } else if (t < tokens.size() && glob_matches(tokens[t], text[i])) {
       ++t;
       ++i;
     } else if (star != std::string_view::npos) {
@@ -189,8 +190,8 @@ std::vector<std::string_view> split(std::string_view text) {
   }
 }
 
-bool fits(const std::vector<Component>& pattern, const std::vector<std::string_view>& parts) {
-  // reach[j]: the components so far cover the first j parts.
+bool glob_matches(const std::vector<Component>& pattern, const std::vector<std::string_view>& parts) {
+  // reach[j] is true if the components so far match the first j parts.
   std::vector<bool> reach(parts.size() + 1, false);
   reach[0] = true;
   for (const Component& component : pattern) {
@@ -199,7 +200,7 @@ bool fits(const std::vector<Component>& pattern, const std::vector<std::string_v
       bool any = false;
       for (std::size_t j = 0; j <= parts.size(); ++j) next[j] = any = any || reach[j];
     } else {
-      for (std::size_t j = 0; j < parts.size(); ++j) next[j + 1] = reach[j] && fits(component.tokens, parts[j]);
+      for (std::size_t j = 0; j < parts.size(); ++j) next[j + 1] = reach[j] && glob_matches(component.tokens, parts[j]);
     }
     reach = std::move(next);
   }
@@ -209,8 +210,9 @@ bool fits(const std::vector<Component>& pattern, const std::vector<std::string_v
 }  // namespace
 
 Result<Glob> Glob::compile(std::string_view pattern) {
-  if (pattern.empty()) return bad(pattern, "it is empty");
-  if (pattern.size() > max_glob) return bad(pattern, "it is longer than " + std::to_string(max_glob) + " bytes");
+  if (pattern.empty()) return bad_pattern(pattern, "it is empty");
+  if (pattern.size() > max_glob)
+    return bad_pattern(pattern, "it is longer than " + std::to_string(max_glob) + " bytes");
   Glob glob;
   glob.text_ = pattern;
   HANSA_TRY(const auto texts, expand(pattern));
@@ -218,7 +220,7 @@ Result<Glob> Glob::compile(std::string_view pattern) {
     Pattern alternative;
     for (const auto part : split(text)) {
       auto component = compile_component(part);
-      if (!component) return bad(pattern, component.error().message);
+      if (!component) return bad_pattern(pattern, component.error().message);
       alternative.push_back(std::move(*component));
     }
     glob.alternatives_.push_back(std::move(alternative));
@@ -228,7 +230,7 @@ Result<Glob> Glob::compile(std::string_view pattern) {
 
 bool Glob::matches(std::string_view name) const {
   const auto parts = split(name);
-  return std::ranges::any_of(alternatives_, [&parts](const Pattern& pattern) { return fits(pattern, parts); });
+  return std::ranges::any_of(alternatives_, [&parts](const Pattern& pattern) { return glob_matches(pattern, parts); });
 }
 
 }  // namespace hansa::oci

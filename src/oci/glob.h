@@ -1,13 +1,13 @@
-// Glob: patterns of repository names as zot's configuration writes them (the rules of doublestar v4).
+// Glob patterns for repository names, as in zot's configuration (the rules of doublestar v4).
 //
-//   *       any run of characters within one path component
-//   **      as a whole component: any number of components, also none, so "a/**" matches "a"; elsewhere like *
-//   ?       one character but '/'
-//   [a-z]   one character of the class; [!a-z] and [^a-z] one outside it; never '/'
-//   {a,b}   either text; may nest and may hold '/'
-//   \x      the character x itself
+//   *       Any sequence of characters within one path component.
+//   **      As a whole component, zero or more components, so "a/**" matches "a". Elsewhere the same as *.
+//   ?       Any one character except '/'.
+//   [a-z]   One character in the class, or outside it for [!a-z] and [^a-z]. Never matches '/'.
+//   {a,b}   Either alternative. Alternatives may nest and may contain '/'.
+//   \x      The literal character x.
 //
-// A match covers the whole name. Matching takes time proportional to pattern x name: no pattern backtracks without end.
+// A pattern must match the whole name. Matching time is proportional to pattern length times name length.
 #pragma once
 
 #include <string>
@@ -19,13 +19,13 @@
 
 namespace hansa::oci {
 
-inline constexpr std::size_t max_glob = 1024;              // bytes of a pattern
-inline constexpr std::size_t max_glob_alternatives = 256;  // after all braces are written out
+inline constexpr std::size_t max_glob = 1024;              // Maximum pattern length in bytes.
+inline constexpr std::size_t max_glob_alternatives = 256;  // Maximum number of patterns after brace expansion.
 
-// Immutable; thread-safe.
+// A compiled pattern. Immutable and thread-safe.
 class Glob {
  public:
-  // invalid(config): an open bracket, brace or escape, an empty class, or over a limit.
+  // Fails with invalid(config) on an unterminated bracket, brace or escape, an empty class, or an exceeded limit.
   static Result<Glob> compile(std::string_view pattern);
   bool matches(std::string_view name) const;
   const std::string& text() const { return text_; }
@@ -42,7 +42,7 @@ class Glob {
   };
 
  private:
-  using Pattern = std::vector<Component>;  // one alternative
+  using Pattern = std::vector<Component>;  // One result of brace expansion.
   std::string text_;
   std::vector<Pattern> alternatives_;
 };

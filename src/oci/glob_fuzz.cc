@@ -1,4 +1,4 @@
-// Globs: compiling and matching end quickly, whatever the pattern. The first line is the pattern, the rest the name.
+// Checks that any glob compiles and matches quickly. The first input line is the pattern, and the rest is the name.
 #include <cstdint>
 
 #include "base/assert.h"
@@ -13,6 +13,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view name = text.substr(line + 1);
   const bool matches = glob->matches(name);
   const bool plain = glob->text().find_first_of("*?[]{}\\") == std::string::npos;
-  if (plain) HANSA_ASSERT(matches == (name == glob->text()), "a plain name gives rights to that name alone");
+  if (plain) HANSA_ASSERT(matches == (name == glob->text()), "a pattern without wildcards must match only itself");
   return 0;
 }

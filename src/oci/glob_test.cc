@@ -11,7 +11,7 @@ struct Case {
   bool matches;
 };
 
-TEST(Glob, follows_the_rules_of_doublestar) {
+TEST(Glob, FollowsDoublestarRules) {
   const Case cases[] = {
       {"a", "a", true},
       {"a", "b", false},
@@ -62,7 +62,7 @@ TEST(Glob, follows_the_rules_of_doublestar) {
   }
 }
 
-TEST(Glob, refuses_patterns_that_are_not_closed_or_too_large) {
+TEST(Glob, RejectsMalformedAndOversizedPatterns) {
   const std::string many = "{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}";
   for (const std::string& pattern :
        {std::string("[a"), std::string("a[b/]c"), std::string("{a"), std::string("a}"), std::string("a\\"),

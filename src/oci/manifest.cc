@@ -19,11 +19,11 @@ using simdjson::dom::array;
 using simdjson::dom::element;
 using simdjson::dom::object;
 
-Error refuse(std::string message) {
+Error invalid_manifest(std::string message) {
   return make_error(ErrorCode::invalid, Subject::manifest, "the manifest is not valid: " + std::move(message));
 }
 
-// Layers that must not be distributed: the image-spec's three and Docker's.
+// Returns true for the non-distributable layer types of the image-spec and of Docker.
 bool is_foreign_layer(std::string_view type) {
   constexpr std::array<std::string_view, 5> types = {
       "application/vnd.oci.image.layer.nondistributable.v1.tar",
@@ -35,10 +35,10 @@ bool is_foreign_layer(std::string_view type) {
   return std::ranges::find(types, type) != types.end();
 }
 
-// Two parsers may take different ones of two equal keys, and would then disagree on what the manifest says.
+// Checks the depth and rejects duplicate keys, which different parsers could resolve differently.
 Result<void> check_structure(const element& value, std::size_t depth) {
   if (depth > max_json_depth) {
-    return refuse("it is nested deeper than " + std::to_string(max_json_depth) + " levels");
+    return invalid_manifest("it is nested deeper than " + std::to_string(max_json_depth) + " levels");
   }
   if (value.is_array()) {
     for (const element item : array(value)) HANSA_CHECK(check_structure(item, depth + 1));
@@ -52,12 +52,14 @@ Result<void> check_structure(const element& value, std::size_t depth) {
     HANSA_CHECK(check_structure(member.value, depth + 1));
   }
   std::ranges::sort(keys);
-  const auto twice = std::ranges::adjacent_find(keys);
-  if (twice != keys.end()) return refuse("the key \"" + std::string(twice->substr(0, 160)) + "\" occurs twice");
+  const auto duplicate = std::ranges::adjacent_find(keys);
+  if (duplicate != keys.end())
+    return invalid_manifest("the key \"" + std::string(duplicate->substr(0, 160)) + "\" occurs twice");
   return {};
 }
 
-// Whether Go's encoding/json takes `key` for the field `name`, which has no k: it folds case, by Unicode's rules.
+// Returns true if Go's encoding/json, which uses Unicode case folding, matches `key` to the field `name`. `name` must
+// not contain 'k', because the Kelvin sign is not handled.
 bool folds_to(std::string_view key, std::string_view name) {
   constexpr std::string_view long_s = "\u017f";
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
@@ -69,40 +71,41 @@ bool folds_to(std::string_view key, std::string_view name) {
   return key.empty();
 }
 
-// Most clients are written in Go: to them "Layers" beside "layers" is the same key twice, and they would pull what was
-// never looked at here.
+// Rejects keys that differ from a known key only in case. Most clients are written in Go and treat "Layers" as
+// "layers", so they would pull references that the registry never checked.
 Result<void> check_spelling(const object& from, std::initializer_list<std::string_view> names, std::string_view where) {
   for (const auto& member : from) {
     for (const std::string_view name : names) {
       if (member.key == name || !folds_to(member.key, name)) continue;
-      return refuse(std::string(where) + " has the key \"" + std::string(member.key) +
-                    "\", which some clients take for \"" + std::string(name) + "\"; spell it so, once");
+      return invalid_manifest(std::string(where) + " has the key \"" + std::string(member.key) +
+                              "\", which some clients treat as \"" + std::string(name) +
+                              "\"; use that exact spelling, once");
     }
   }
   return {};
 }
 
-// The member, or nothing when it is absent or null.
-std::optional<element> find(const object& from, std::string_view key) {
+// Returns the member, or nullopt if it is absent or null.
+std::optional<element> find_member(const object& from, std::string_view key) {
   element value;
   if (from.at_key(key).get(value) != simdjson::SUCCESS || value.is_null()) return std::nullopt;
   return value;
 }
 
-// An optional string: empty when absent.
+// Returns an optional string member, or an empty string if it is absent.
 Result<std::string> text_of(const object& from, std::string_view key, std::string_view where) {
-  const auto value = find(from, key);
+  const auto value = find_member(from, key);
   if (!value) return std::string();
   std::string_view text;
   if (value->get(text) != simdjson::SUCCESS) {
-    return refuse(std::string(where) + std::string(key) + " must be a string");
+    return invalid_manifest(std::string(where) + std::string(key) + " must be a string");
   }
   return std::string(text);
 }
 
-// type/subtype, each a restricted name of RFC 6838, 4.2, as the image-spec demands. Parameters it does not know, but
-// podman's artifacts and older attestations have them ("text/plain; charset=utf-8"). Media types of descriptors come
-// back as Content-Type of blobs, so nothing else may get in.
+// Accepts type/subtype, each a restricted name (RFC 6838, 4.2), as the image-spec requires. Also accepts parameters
+// ("text/plain; charset=utf-8"), which the image-spec does not define but podman's artifacts and older attestations
+// use. The check must be strict, because these values are served as the Content-Type of blobs.
 bool is_media_type(std::string_view text) {
   constexpr std::size_t max_name = 127;
   constexpr std::size_t max_parameters = 255;
@@ -124,36 +127,37 @@ bool is_media_type(std::string_view text) {
 
 Result<Descriptor> descriptor_of(const element& value, const std::string& where) {
   object members;
-  if (value.get(members) != simdjson::SUCCESS) return refuse(where + " must be an object (a descriptor)");
+  if (value.get(members) != simdjson::SUCCESS) return invalid_manifest(where + " must be an object (a descriptor)");
   HANSA_CHECK(check_spelling(members, {"mediaType", "digest", "size"}, where));
   Descriptor descriptor;
   HANSA_TRY(descriptor.media_type, text_of(members, "mediaType", where + "."));
-  if (descriptor.media_type.empty()) return refuse(where + ".mediaType is missing");
-  if (!is_media_type(descriptor.media_type)) return refuse(where + ".mediaType is not of the form type/subtype");
+  if (descriptor.media_type.empty()) return invalid_manifest(where + ".mediaType is missing");
+  if (!is_media_type(descriptor.media_type))
+    return invalid_manifest(where + ".mediaType is not of the form type/subtype");
   HANSA_TRY(const std::string digest, text_of(members, "digest", where + "."));
-  if (digest.empty()) return refuse(where + ".digest is missing");
+  if (digest.empty()) return invalid_manifest(where + ".digest is missing");
   auto parsed = Digest::parse(digest);
-  if (!parsed) return refuse(where + ".digest: " + parsed.error().message);
+  if (!parsed) return invalid_manifest(where + ".digest: " + parsed.error().message);
   descriptor.digest = *parsed;
-  const auto size = find(members, "size");
-  if (!size) return refuse(where + ".size is missing");
+  const auto size = find_member(members, "size");
+  if (!size) return invalid_manifest(where + ".size is missing");
   if (size->get(descriptor.size) != simdjson::SUCCESS) {
-    return refuse(where + ".size must be a whole number, not negative");
+    return invalid_manifest(where + ".size must be a whole number, not negative");
   }
   return descriptor;
 }
 
 Result<std::vector<Descriptor>> descriptors_of(const object& from, const std::string& key) {
-  const auto value = find(from, key);
-  // Programs in Go write null for a list that nothing was added to.
+  const auto value = find_member(from, key);
+  // Go programs encode an empty list as null.
   if (!value && from.at_key(key).error() == simdjson::SUCCESS) return std::vector<Descriptor>{};
-  if (!value) return refuse(key + " is missing (an empty list is allowed)");
+  if (!value) return invalid_manifest(key + " is missing (an empty list is allowed)");
   array items;
-  if (value->get(items) != simdjson::SUCCESS) return refuse(key + " must be a list");
+  if (value->get(items) != simdjson::SUCCESS) return invalid_manifest(key + " must be a list");
   std::vector<Descriptor> out;
   for (const element item : items) {
     if (out.size() == max_references) {
-      return refuse(key + " has more than " + std::to_string(max_references) + " entries");
+      return invalid_manifest(key + " has more than " + std::to_string(max_references) + " entries");
     }
     HANSA_TRY(Descriptor descriptor, descriptor_of(item, key + "[" + std::to_string(out.size()) + "]"));
     out.push_back(std::move(descriptor));
@@ -163,28 +167,29 @@ Result<std::vector<Descriptor>> descriptors_of(const object& from, const std::st
 
 Result<Annotations> annotations_of(const object& from) {
   Annotations out;
-  const auto value = find(from, "annotations");
+  const auto value = find_member(from, "annotations");
   if (!value) return out;
   object members;
-  if (value->get(members) != simdjson::SUCCESS) return refuse("annotations must be an object");
+  if (value->get(members) != simdjson::SUCCESS) return invalid_manifest("annotations must be an object");
   for (const auto& member : members) {
     std::string_view text;
     if (member.value.get(text) != simdjson::SUCCESS) {
-      return refuse("annotations[\"" + std::string(member.key.substr(0, 160)) + "\"] must be a string");
+      return invalid_manifest("annotations[\"" + std::string(member.key.substr(0, 160)) + "\"] must be a string");
     }
     out.emplace(member.key, text);
   }
   return out;
 }
 
-Result<void> fill_image(const object& body, Manifest& manifest) {
-  if (find(body, "manifests")) return refuse("it has manifests, but was pushed as an image, which has layers");
-  const auto config = find(body, "config");
-  if (!config) return refuse("config is missing");
+Result<void> parse_image(const object& body, Manifest& manifest) {
+  if (find_member(body, "manifests"))
+    return invalid_manifest("it has manifests, but was pushed as an image, which has layers");
+  const auto config = find_member(body, "config");
+  if (!config) return invalid_manifest("config is missing");
   HANSA_TRY(manifest.config, descriptor_of(*config, "config"));
   HANSA_TRY(auto layers, descriptors_of(body, "layers"));
   if (layers.size() + 1 > max_references) {
-    return refuse("config and layers are more than " + std::to_string(max_references) + " references");
+    return invalid_manifest("config and layers are more than " + std::to_string(max_references) + " references");
   }
   manifest.blobs.reserve(layers.size() + 1);
   manifest.blobs.push_back(*manifest.config);
@@ -195,54 +200,54 @@ Result<void> fill_image(const object& body, Manifest& manifest) {
   return {};
 }
 
-Result<void> fill_index(const object& body, Manifest& manifest) {
-  if (find(body, "layers") || find(body, "config")) {
-    return refuse("it has layers or config, but was pushed as an index, which has manifests");
+Result<void> parse_index(const object& body, Manifest& manifest) {
+  if (find_member(body, "layers") || find_member(body, "config")) {
+    return invalid_manifest("it has layers or config, but was pushed as an index, which has manifests");
   }
   HANSA_TRY(auto entries, descriptors_of(body, "manifests"));
   for (auto& entry : entries) {
-    // BuildKit's cache is an index of layers.
+    // BuildKit stores its cache as an index that lists layers.
     (manifest_kind(entry.media_type) ? manifest.children : manifest.blobs).push_back(std::move(entry));
   }
   return {};
 }
 
-Result<void> check_head(const object& body, std::string_view type) {
+Result<void> check_top_level(const object& body, std::string_view type) {
   HANSA_CHECK(check_spelling(body, {"mediaType", "config", "layers", "manifests", "subject"}, "it"));
-  const auto version = find(body, "schemaVersion");
-  if (!version) return refuse("schemaVersion is missing; it must be 2");
+  const auto version = find_member(body, "schemaVersion");
+  if (!version) return invalid_manifest("schemaVersion is missing; it must be 2");
   std::uint64_t number = 0;
-  if (version->get(number) != simdjson::SUCCESS || number != 2) return refuse("schemaVersion must be 2");
-  const auto own = find(body, "mediaType");
+  if (version->get(number) != simdjson::SUCCESS || number != 2) return invalid_manifest("schemaVersion must be 2");
+  const auto own = find_member(body, "mediaType");
   std::string_view own_type;
   if (own && (own->get(own_type) != simdjson::SUCCESS || own_type != type)) {
-    return refuse("its mediaType \"" + std::string(own_type.substr(0, 160)) + "\" is not the Content-Type \"" +
-                  std::string(type) + "\" that it was pushed with");
+    return invalid_manifest("its mediaType \"" + std::string(own_type.substr(0, 160)) +
+                            "\" is not the Content-Type \"" + std::string(type) + "\" that it was pushed with");
   }
   return {};
 }
 
-Result<Manifest> fill(ManifestKind kind, std::string_view type, const object& body) {
-  HANSA_CHECK(check_head(body, type));
+Result<Manifest> parse_fields(ManifestKind kind, std::string_view type, const object& body) {
+  HANSA_CHECK(check_top_level(body, type));
   Manifest manifest;
   manifest.kind = kind;
   manifest.media_type = type;
   const bool oci = type == media_type::image_manifest || type == media_type::image_index;
   if (oci) {
-    // Docker's types know neither of these; there they are unknown fields.
+    // Docker's media types do not define these fields, so they are ignored there.
     HANSA_TRY(manifest.artifact_type, text_of(body, "artifactType", ""));
     if (!manifest.artifact_type.empty() && !is_media_type(manifest.artifact_type)) {
-      return refuse("artifactType is not of the form type/subtype");
+      return invalid_manifest("artifactType is not of the form type/subtype");
     }
-    if (const auto subject = find(body, "subject")) {
+    if (const auto subject = find_member(body, "subject")) {
       HANSA_TRY(manifest.subject, descriptor_of(*subject, "subject"));
     }
     HANSA_TRY(manifest.annotations, annotations_of(body));
   }
   if (kind == ManifestKind::image) {
-    HANSA_CHECK(fill_image(body, manifest));
+    HANSA_CHECK(parse_image(body, manifest));
   } else {
-    HANSA_CHECK(fill_index(body, manifest));
+    HANSA_CHECK(parse_index(body, manifest));
   }
   return manifest;
 }
@@ -269,16 +274,16 @@ Result<Manifest> parse_manifest(std::string_view type, ConstBytes body) {
                       "the manifest has " + std::to_string(body.size()) + " bytes, more than the limit of " +
                           std::to_string(max_manifest_size));
   }
-  if (body.empty()) return refuse("the body is empty");
+  if (body.empty()) return invalid_manifest("the body is empty");
   const simdjson::padded_string text(as_text(body));
   simdjson::dom::parser parser;
   element root;
   if (const auto error = parser.parse(text).get(root); error != simdjson::SUCCESS) {
-    return refuse("it is not JSON: " + std::string(simdjson::error_message(error)));
+    return invalid_manifest("it is not JSON: " + std::string(simdjson::error_message(error)));
   }
-  if (!root.is_object()) return refuse("it must be a JSON object");
+  if (!root.is_object()) return invalid_manifest("it must be a JSON object");
   HANSA_CHECK(check_structure(root, 1));
-  HANSA_TRY(Manifest manifest, fill(kind, type, object(root)));
+  HANSA_TRY(Manifest manifest, parse_fields(kind, type, object(root)));
   manifest.size = body.size();
   return manifest;
 }

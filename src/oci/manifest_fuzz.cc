@@ -1,5 +1,5 @@
-// Manifests are whatever a client sends: parsing ends, never crashes, and in what it accepts a second parser, which
-// like those of Go's clients minds no case in keys, finds the same references. Collection keeps only these.
+// Checks that parsing any manifest terminates without a crash. For accepted manifests, a second parser that ignores key
+// case, as Go clients do, must find the same references, because garbage collection keeps only those.
 #include <algorithm>
 #include <cstdint>
 #include <nlohmann/json.hpp>
@@ -47,8 +47,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     HANSA_ASSERT(seen.size() <= max_references, "no more references than the limit");
     const Json body = Json::parse(data, data + size, nullptr, false);
-    HANSA_ASSERT(body.is_object(), "what is accepted is JSON to others too");
-    HANSA_ASSERT(seen == seen_by_clients(body), "clients pull what the registry keeps");
+    HANSA_ASSERT(body.is_object(), "an accepted manifest must be valid JSON for other parsers");
+    HANSA_ASSERT(seen == seen_by_clients(body), "clients and the registry must see the same references");
   }
   return 0;
 }

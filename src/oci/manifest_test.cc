@@ -29,7 +29,7 @@ Result<Manifest> parse(const std::string& body, std::string_view type = media_ty
   return parse_manifest(type, as_bytes(body));
 }
 
-// The body is refused as an invalid manifest, with `part` in the message.
+// Expects `body` to be rejected as an invalid manifest with `part` in the message.
 void expect_refused(const std::string& body, std::string_view part,
                     std::string_view type = media_type::image_manifest) {
   const auto manifest = parse(body, type);
@@ -91,7 +91,7 @@ TEST(Manifest, TheArtifactTypeFieldWinsOverTheConfigsType) {
   EXPECT_EQ(parse(image(R"("artifactType":"",)" + rest))->artifact_type, media_type::empty);
 }
 
-TEST(Manifest, NonDistributableLayersNeedNotBeHeld) {
+TEST(Manifest, NonDistributableLayersAreNotRequired) {
   for (const std::string& type : {std::string("application/vnd.oci.image.layer.nondistributable.v1.tar"),
                                   std::string("application/vnd.oci.image.layer.nondistributable.v1.tar+gzip"),
                                   std::string("application/vnd.oci.image.layer.nondistributable.v1.tar+zstd"),
@@ -118,7 +118,7 @@ TEST(Manifest, ListsThatAreNullAreEmpty) {
   EXPECT_EQ(manifest->blobs.size(), 1U);
 }
 
-TEST(Manifest, AnIndexOfLayersNamesBlobs) {
+TEST(Manifest, IndexOfLayersReferencesBlobs) {
   const std::string packed = descriptor("application/vnd.oci.image.layer.v1.tar+gzip", hex_a);
   const std::string cache = descriptor("application/vnd.buildkit.cacheconfig.v0", hex_b);
   const auto index = parse_manifest(
@@ -164,7 +164,7 @@ TEST(Manifest, RefusesMissingAndMalformedFields) {
   expect_refused(image(rest + R"("subject":{"digest":"x"})"), "subject");
 }
 
-TEST(Manifest, MediaTypesAreOfTheirGrammarSinceTheyBecomeHeaders) {
+TEST(Manifest, ValidatesMediaTypeGrammar) {
   const auto with_layer = [](const std::string& type) {
     return image(R"("config":)" + config + R"(,"layers":[)" + descriptor(type, hex_b) + "]");
   };
@@ -197,17 +197,17 @@ TEST(Manifest, RefusesDuplicateKeysAtEveryDepth) {
   const std::string rest = R"("config":)" + config + R"(,"layers":[])";
   expect_refused(image(rest + R"(,"layers":[])"), "occurs twice");
   expect_refused(image(rest + R"(,"x":[{"y":{"a":1,"b":2,"a":1}}])"), "occurs twice");
-  // An escape spells the same key.
+  // An escaped spelling is still the same key.
   expect_refused(image(rest + R"(,"\u006cayers":[])"), "occurs twice");
 }
 
-TEST(Manifest, RefusesKeysThatClientsInGoTakeForOthers) {
+TEST(Manifest, RefusesKeysThatDifferOnlyInCase) {
   const std::string rest = R"("config":)" + config + R"(,"layers":[])";
   for (const std::string key : {"Layers", "MANIFESTS", R"(layer\u017f)", "mediatype", "Subject", "conFig"}) {
-    expect_refused(image(rest + ",\"" + key + "\":[" + layer + "]"), "which some clients take for");
+    expect_refused(image(rest + ",\"" + key + "\":[" + layer + "]"), "which some clients treat as");
   }
-  const std::string two_faced = descriptor(media_type::image_config, hex_a, R"(,"Digest":")" + hex_b + "\"");
-  expect_refused(image(R"("layers":[],"config":)" + two_faced), R"(config has the key "Digest")");
+  const std::string ambiguous = descriptor(media_type::image_config, hex_a, R"(,"Digest":")" + hex_b + "\"");
+  expect_refused(image(R"("layers":[],"config":)" + ambiguous), R"(config has the key "Digest")");
   EXPECT_TRUE(parse(image(rest + R"(,"Layer":1,"Layers2":1,"":1,"annotations":{"Layers":"a","layers":"b"})")));
 }
 

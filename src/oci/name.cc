@@ -5,8 +5,8 @@
 namespace hansa::oci {
 namespace {
 
-constexpr std::size_t max_tag = 128;  // bytes
-constexpr std::size_t shown = 160;    // of a bad name in an error message
+constexpr std::size_t max_tag = 128;          // bytes
+constexpr std::size_t max_quoted_name = 160;  // Bytes of an invalid name to quote in an error message.
 
 bool is_lower_alnum(char c) {
   return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
@@ -15,7 +15,7 @@ bool is_alnum(char c) {
   return is_lower_alnum(c) || (c >= 'A' && c <= 'Z');
 }
 
-// What may stand between two runs of letters and digits: one dot, one or two underscores, any number of dashes.
+// Returns true for one dot, one or two underscores, or any number of dashes.
 bool is_separator(std::string_view text) {
   if (text == "." || text == "_" || text == "__") return true;
   return !text.empty() && text.find_first_not_of('-') == std::string_view::npos;
@@ -37,9 +37,10 @@ bool is_component(std::string_view text) {
 }  // namespace
 
 Result<RepositoryName> RepositoryName::parse(std::string_view text) {
-  const auto refuse = [&](std::string_view why) {
-    return make_error(ErrorCode::invalid, Subject::name,
-                      "\"" + std::string(text.substr(0, shown)) + "\" is not a repository name: " + std::string(why));
+  const auto refuse = [&](std::string_view reason) {
+    return make_error(
+        ErrorCode::invalid, Subject::name,
+        "\"" + std::string(text.substr(0, max_quoted_name)) + "\" is not a repository name: " + std::string(reason));
   };
   if (text.empty()) return refuse("it is empty");
   if (text.size() > max_repository_name) {
@@ -65,7 +66,7 @@ Result<Tag> Tag::parse(std::string_view text) {
   for (const char c : text) good = good && (is_alnum(c) || c == '_' || c == '.' || c == '-');
   if (!good) {
     return make_error(ErrorCode::invalid, Subject::tag,
-                      "\"" + std::string(text.substr(0, shown)) +
+                      "\"" + std::string(text.substr(0, max_quoted_name)) +
                           "\" is not a tag: 1 to 128 letters, digits, '_', '.' or '-', not starting with '.' or '-'");
   }
   Tag tag;

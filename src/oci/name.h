@@ -1,4 +1,4 @@
-// RepositoryName, Tag and Reference: the names of the distribution specification, parsed once at the edge.
+// Validated repository names, tags and references, as defined by the distribution specification.
 #pragma once
 
 #include <compare>
@@ -12,14 +12,15 @@
 
 namespace hansa::oci {
 
-inline constexpr std::size_t max_repository_name = 255;  // bytes; the spec advises host and name within 255
+// In bytes. The specification advises at most 255 for host and name together.
+inline constexpr std::size_t max_repository_name = 255;
 
-// [a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/...)*: spec.md, "Pulling manifests". Excludes ':' and '@', so that record keys
-// need no escaping.
+// A name that matches [a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*(/...)* (spec.md, "Pulling manifests"). It cannot contain ':' or
+// '@', so record keys need no escaping.
 class RepositoryName {
  public:
   RepositoryName() = default;
-  static Result<RepositoryName> parse(std::string_view text);  // invalid(name)
+  static Result<RepositoryName> parse(std::string_view text);  // Fails with invalid(name).
   const std::string& text() const { return text_; }
   auto operator<=>(const RepositoryName&) const = default;
   bool operator==(const RepositoryName&) const = default;
@@ -28,11 +29,11 @@ class RepositoryName {
   std::string text_;
 };
 
-// [a-zA-Z0-9_][a-zA-Z0-9._-]{0,127}
+// A tag that matches [a-zA-Z0-9_][a-zA-Z0-9._-]{0,127}.
 class Tag {
  public:
   Tag() = default;
-  static Result<Tag> parse(std::string_view text);  // invalid(tag)
+  static Result<Tag> parse(std::string_view text);  // Fails with invalid(tag).
   const std::string& text() const { return text_; }
   auto operator<=>(const Tag&) const = default;
   bool operator==(const Tag&) const = default;
@@ -41,9 +42,9 @@ class Tag {
   std::string text_;
 };
 
-// What stands behind /manifests/: a tag or a digest.
+// The tag or digest that follows /manifests/ in a URL.
 using Reference = std::variant<Tag, Digest>;
-// A text with ':' is meant as a digest: invalid(digest) if it is not one; otherwise a tag or invalid(tag).
+// Parses `text` as a digest if it contains ':', and as a tag otherwise. Fails with invalid(digest) or invalid(tag).
 Result<Reference> parse_reference(std::string_view text);
 std::string to_string(const Reference& reference);
 

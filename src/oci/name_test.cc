@@ -49,7 +49,7 @@ TEST(Tag, RefusesEverythingElse) {
   }
 }
 
-TEST(Reference, ATextWithAColonIsADigestAndNeverATag) {
+TEST(Reference, TextWithColonIsParsedAsDigest) {
   const std::string digest = "sha256:" + std::string(64, 'c');
   auto reference = parse_reference(digest);
   ASSERT_TRUE(reference);

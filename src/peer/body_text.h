@@ -1,4 +1,4 @@
-// Small bodies as text.
+// Helpers for small message bodies that are held in a string.
 #pragma once
 
 #include <memory>
@@ -18,7 +18,7 @@ class TextSource final : public io::ByteSource {
   io::MemorySource source_;
 };
 
-// All of it. `source` outlives the task. too_large: more than `limit` bytes.
+// Reads `source` to its end. Fails with too_large above `limit` bytes. `source` must outlive the task.
 io::Task<Result<std::string>> read_text(io::ByteSource& source, std::size_t limit);
 
 }  // namespace hansa::peer

@@ -1,4 +1,4 @@
-// The caller's side; serve.cc holds the other.
+// The calling side of HttpPeers. The serving side is in serve.cc.
 #include "peer/http_peers.h"
 
 #include "peer/body_text.h"
@@ -6,17 +6,16 @@
 namespace hansa::peer {
 namespace {
 
-constexpr int most_attempts = 2;  // the second after a challenge
+constexpr int max_attempts = 2;  // The second attempt follows a boot nonce challenge.
 
-Error not_genuine(const io::NodeId& to, int status) {
-  if (status == stranger) {
-    return make_error(ErrorCode::unauthenticated,
-                      "the member " + to.value() +
-                          " has another cluster secret than this one; one of them belongs to "
-                          "another cluster");
+Error unauthenticated_reply_error(const io::NodeId& to, int status) {
+  if (status == unauthorized) {
+    return make_error(
+        ErrorCode::unauthenticated,
+        "node " + to.value() + " has a different cluster secret; one of the two nodes belongs to another cluster");
   }
-  return make_error(ErrorCode::ambiguous, "what answered at the address of the member " + to.value() +
-                                              " does not prove that it knows the cluster's secret");
+  return make_error(ErrorCode::ambiguous,
+                    "the response from the address of node " + to.value() + " is not signed with the cluster secret");
 }
 
 }  // namespace
@@ -25,7 +24,7 @@ HttpPeers::HttpPeers(io::Random& random, PeerOptions options, Resolver resolver)
     : random_(random),
       options_(std::move(options)),
       resolver_(std::move(resolver)),
-      guard_(random, options_.remembered_calls) {}
+      guard_(random, options_.replay_capacity) {}
 
 Result<std::unique_ptr<HttpPeers>> HttpPeers::make(io::asio::EventLoops& loops, io::Random& random, PeerOptions options,
                                                    Resolver resolver) {
@@ -39,24 +38,25 @@ Result<std::unique_ptr<HttpPeers>> HttpPeers::make(io::asio::EventLoops& loops, 
   return peers;
 }
 
-io::Task<Result<http::ClientResponse>> HttpPeers::ask(const Call& call, const std::string& address,
-                                                      const io::PeerRequest& request) {
+io::Task<Result<http::ClientResponse>> HttpPeers::send_call(const Call& call, const std::string& address,
+                                                            const io::PeerRequest& request) {
   HANSA_CO_TRY(http::Headers headers, call_headers(call, options_.secret));
   http::ClientRequest message;
   message.method = http::Method::post;
   message.target = std::string(peer_path) + call.verb;
   message.headers = std::move(headers);
   message.body = request.body;
-  message.expect_continue = true;  // the body leaves once the call is admitted, so a challenge costs none of it
-  message.idempotent = true;       // the target's memory sees to it that it is served once
+  // Send the body only once the call is admitted, so that a challenge does not consume it.
+  message.expect_continue = true;
+  message.idempotent = true;  // Retrying is safe, because the target's ReplayGuard rejects duplicates.
   if (options_.tls && !options_.identity_is_host) message.identity = call.to + options_.identity_suffix;
   co_return co_await client_->send(address, std::move(message));
 }
 
 io::Task<Result<io::PeerResponse>> HttpPeers::call(io::NodeId to, io::PeerRequest request) {
   const auto address = resolver_(to);
-  if (!address) co_return make_error(ErrorCode::unavailable, "no address is known of the member " + to.value());
-  for (int attempt = 0; attempt < most_attempts; ++attempt) {
+  if (!address) co_return make_error(ErrorCode::unavailable, "no address is known for node " + to.value());
+  for (int attempt = 0; attempt < max_attempts; ++attempt) {
     Call call{.verb = request.verb,
               .arguments = request.arguments,
               .from = options_.self.value(),
@@ -68,34 +68,33 @@ io::Task<Result<io::PeerResponse>> HttpPeers::call(io::NodeId to, io::PeerReques
       const MutexLock lock(lock_);
       call.boot = boots_[to];
     }
-    HANSA_CO_TRY(auto response, co_await ask(call, *address, request));
-    auto answer = read_answer(response.status, response.headers);
-    if (!answer || !is_genuine(*answer, response.headers, call.nonce, options_.secret)) {
-      co_return not_genuine(to, response.status);
+    HANSA_CO_TRY(auto response, co_await send_call(call, *address, request));
+    auto reply = read_reply(response.status, response.headers);
+    if (!reply || !has_valid_mac(*reply, response.headers, call.nonce, options_.secret)) {
+      co_return unauthenticated_reply_error(to, response.status);
     }
-    if (answer->status == answered) {
-      co_return io::PeerResponse{std::move(answer->text), answer->body ? std::move(response.body) : nullptr};
+    if (reply->status == succeeded) {
+      co_return io::PeerResponse{std::move(reply->text), reply->body ? std::move(response.body) : nullptr};
     }
-    if (answer->status == repeated) {
+    if (reply->status == repeated) {
       co_return make_error(ErrorCode::ambiguous,
-                           "the member " + to.value() + " got the request, but its answer is lost");
+                           "node " + to.value() + " received the request, but its response was lost");
     }
-    if (answer->status != challenge) co_return read_error(answer->text);
+    if (reply->status != challenge) co_return read_error(reply->text);
     const MutexLock lock(lock_);
-    boots_[to] = std::move(answer->text);
+    boots_[to] = std::move(reply->text);
   }
-  co_return make_error(ErrorCode::unavailable,
-                       "the member " + to.value() + " keeps changing its boot nonce; try again");
+  co_return make_error(ErrorCode::unavailable, "node " + to.value() + " keeps changing its boot nonce; try again");
 }
 
 io::Task<Result<std::string>> read_text(io::ByteSource& source, std::size_t limit) {
   std::string text;
   std::size_t got = 0;
   for (;;) {
-    // Grown as bytes come: anybody may ask to join, and then send nothing.
+    // Grow the buffer only as data arrives, because an unauthenticated client could connect and send nothing.
     if (got == text.size()) text.resize(std::min(std::max(2 * got, 4 * KiB), limit + 1));
-    const Bytes room(reinterpret_cast<std::byte*>(text.data()) + got, text.size() - got);
-    HANSA_CO_TRY(const std::size_t bytes, co_await source.read(room));
+    const Bytes space(reinterpret_cast<std::byte*>(text.data()) + got, text.size() - got);
+    HANSA_CO_TRY(const std::size_t bytes, co_await source.read(space));
     if (bytes == 0) break;
     got += bytes;
     if (got > limit) {
@@ -116,9 +115,9 @@ io::Task<Result<std::string>> call_join(http::Client& client, std::string addres
   message.body = std::make_shared<TextSource>(std::move(request));
   message.pinned_ca = std::move(ca_sha256);
   HANSA_CO_TRY(auto response, co_await client.send(std::move(address), std::move(message)));
-  if (response.status != answered) {
-    HANSA_CO_TRY(const Answer answer, read_answer(response.status, response.headers));
-    co_return read_error(answer.text);
+  if (response.status != succeeded) {
+    HANSA_CO_TRY(const Reply reply, read_reply(response.status, response.headers));
+    co_return read_error(reply.text);
   }
   co_return co_await read_text(*response.body, max_join_bytes);
 }

@@ -1,17 +1,18 @@
-// HttpPeers: the PeerNetwork of the real world: authenticated HTTP/1.1 between members (see protocol.h), over TLS of
-// the cluster's own authority where there is one.
+// HttpPeers is the production io::PeerNetwork. It uses authenticated HTTP/1.1 (see protocol.h), over TLS with the
+// cluster's CA if one is configured.
 //
 //   auto peers = peer::HttpPeers::make(loops, random, {.self = id, .secret = secret, .tls = files}, resolver);
 //   peers->serve(handler);
 //   http::listen(loops, {.tls = peers->server_tls(), .limits = ...}, peers->handler(join), log);
 //
-// Both sides prove that they know the cluster's secret; with TLS each also shows a certificate of the authority, the
-// target one for "<node id><identity_suffix>". A call is served at most once: the target remembers the calls of its
-// boot. Beside the errors of io/peer_network.h a caller sees unauthenticated (other secret) and whatever the handler
-// said. An answer that is not genuine is ambiguous. The request's body is over when the handler returns, and the
-// answer's body must not read from it.
+// Both sides prove that they know the cluster secret. With TLS, both also present a certificate from the CA, and the
+// target's must be for "<node id><identity_suffix>". The target serves each call at most once (see ReplayGuard).
 //
-// Thread rule: call() and call_join() on the loops given; the rest on any thread.
+// Besides the errors in io/peer_network.h, a call can fail with the handler's error, with unauthenticated if the
+// secrets differ, or with ambiguous if the response has an invalid MAC. The request body is valid only until the
+// handler returns, so the response body must not read from it.
+//
+// Thread safety: call() and call_join() must run on one of the given loops. Other methods may run on any thread.
 #pragma once
 
 #include <functional>
@@ -20,63 +21,64 @@
 #include <optional>
 #include <string>
 
+#include "base/mutex.h"
 #include "http/client/client.h"
 #include "http/server/server.h"
 #include "io/peer_network.h"
 #include "io/random.h"
 #include "peer/protocol.h"
 #include "peer/replay_guard.h"
-#include "base/mutex.h"
 
 namespace hansa::peer {
 
-inline constexpr std::size_t max_join_bytes = 64 * 1024;  // a join's request and its answer
+inline constexpr std::size_t max_join_bytes = 64 * 1024;  // Maximum size of a join request or response.
 
 struct PeerTls {
-  std::string ca;  // PEM files, see pki/cluster_directory.h
+  std::string ca;  // Paths of PEM files. See pki/cluster_directory.h.
   std::string certificate;
   std::string key;
 };
 
 struct PeerOptions {
   io::NodeId self;
-  std::string secret;          // the cluster's
-  std::optional<PeerTls> tls;  // absent: plain, the MACs alone
+  std::string secret;          // The cluster secret.
+  std::optional<PeerTls> tls;  // If absent, peers use plain HTTP and rely on the MACs alone.
   std::string identity_suffix = ".node.hansa";
-  bool identity_is_host = false;  // the certificates are for the hosts of the addresses instead
+  bool identity_is_host = false;  // Verifies certificates against the peer's host instead of its node id.
   http::ClientLimits limits;
-  io::Traffic* traffic = nullptr;         // of the calls' bodies; outlives it. Null: nobody counts
-  std::size_t remembered_calls = 65'536;  // of one epoch
+  io::Traffic* traffic = nullptr;        // Optional counter of body bytes. Must outlive HttpPeers.
+  std::size_t replay_capacity = 65'536;  // The capacity of the ReplayGuard.
 };
 
-// "host:port" of a member; asked for each call.
+// Returns the "host:port" of a member. It is invoked for every call.
 using Resolver = std::function<std::optional<std::string>(io::NodeId)>;
-// Answers a machine that joins: it has no secret yet, so the request proves itself.
+// Handles a join request. The sender does not have the secret yet, so the handler must authenticate the request.
 using JoinHandler = std::function<io::Task<Result<std::string>>(std::string request, std::string client_address)>;
 
 class HttpPeers final : public io::PeerNetwork {
  public:
-  // `loops` and `random` outlive it. Reads the TLS files; blocks.
+  // Blocks while it reads the TLS files. `loops` and `random` must outlive the result.
   static Result<std::unique_ptr<HttpPeers>> make(io::asio::EventLoops& loops, io::Random& random, PeerOptions options,
                                                  Resolver resolver);
 
   io::Task<Result<io::PeerResponse>> call(io::NodeId to, io::PeerRequest request) override;
   void serve(Handler handler) override;
 
-  // For a listener of its own. `join` null: joins are refused. Outlives the server that it is given to.
+  // Returns the handler for a dedicated peer listener. If `join` is null, joins are rejected. This object must outlive
+  // that listener.
   http::Handler handler(JoinHandler join);
   std::optional<http::TlsFiles> server_tls() const;
-  // The client's part; the listener has its own.
+  // Reloads the TLS files for outgoing calls. The listener must be reloaded separately.
   Result<void> reload_tls() { return client_->reload_tls(); }
 
  private:
   HttpPeers(io::Random& random, PeerOptions options, Resolver resolver);
   static io::Task<http::Response> route(HttpPeers* self, JoinHandler join, http::Request* request);
-  io::Task<http::Response> answer(http::Request* request);
+  io::Task<http::Response> handle_call(http::Request* request);
   io::Task<http::Response> run(Call call, http::Request* request);
-  http::Response respond(Answer answer, const std::string& nonce, std::shared_ptr<io::ByteSource> body = nullptr) const;
-  io::Task<Result<http::ClientResponse>> ask(const Call& call, const std::string& address,
-                                             const io::PeerRequest& request);
+  http::Response respond(Reply reply, const std::string& nonce, std::shared_ptr<io::ByteSource> body = nullptr) const;
+  io::Task<Result<http::ClientResponse>> send_call(const Call& call, const std::string& address,
+                                                   const io::PeerRequest& request);
 
   io::Random& random_;
   const PeerOptions options_;
@@ -84,11 +86,12 @@ class HttpPeers final : public io::PeerNetwork {
   std::unique_ptr<http::Client> client_;
   ReplayGuard guard_;
   Mutex lock_;
-  std::map<io::NodeId, std::string> boots_;  // under lock_; as last told
-  std::shared_ptr<const Handler> handler_;   // under lock_
+  std::map<io::NodeId, std::string> boots_ HANSA_GUARDED_BY(lock_);  // The last known boot nonce of each peer.
+  std::shared_ptr<const Handler> handler_ HANSA_GUARDED_BY(lock_);
 };
 
-// Sends a join request. `ca_sha256`: the cluster's authority (see TlsContext::pinned_client); empty: `client` decides.
+// Sends a join request, trusting only the CA with fingerprint `ca_sha256` (see TlsContext::pinned_client). If that is
+// empty, the TLS settings of `client` apply.
 io::Task<Result<std::string>> call_join(http::Client& client, std::string address, std::string ca_sha256,
                                         std::string request);
 

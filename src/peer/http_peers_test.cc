@@ -11,41 +11,42 @@ namespace {
 
 using namespace std::chrono_literals;
 
-Called ask(HttpFixture& fixture, HttpPeers& from, const std::string& verb = "echo", const std::string& to = "two") {
-  Called called;
+CallOutcome ask(HttpFixture& fixture, HttpPeers& from, const std::string& verb = "echo",
+                const std::string& to = "two") {
+  CallOutcome called;
   fixture.run(call_peer(&from, to, {verb, "{}", nullptr}, 20s, &called));
   return called;
 }
 
-TEST(HttpPeers, AnotherSecretIsRefusedAndTheHandlerNotAsked) {
+TEST(HttpPeers, WrongSecretIsRejectedBeforeHandler) {
   HttpFixture fixture;
   std::atomic<int> served = 0;
   fixture.two().serve([&](io::NodeId, io::PeerRequest) -> io::Task<Result<io::PeerResponse>> {
     ++served;
     co_return io::PeerResponse{};
   });
-  const auto stranger = fixture.member("one", "another");
-  EXPECT_EQ(ask(fixture, *stranger).code, ErrorCode::unauthenticated);
+  const auto outsider = fixture.member("one", "another");
+  EXPECT_EQ(ask(fixture, *outsider).code, ErrorCode::unauthenticated);
   EXPECT_EQ(served, 0);
 }
 
 TEST(HttpPeers, AMemberAtAnOldAddressIsUnavailable) {
   HttpFixture fixture;
-  fixture.two().serve(answer_verbs);
-  const Called called = ask(fixture, fixture.one(), "echo", "four");
+  fixture.two().serve(test_handler);
+  const CallOutcome called = ask(fixture, fixture.one(), "echo", "four");
   EXPECT_EQ(called.code, ErrorCode::unavailable);
   EXPECT_NE(called.message.find("this is two"), std::string::npos) << called.message;
 }
 
-TEST(HttpPeers, AVerbThatTheHandlerDoesNotKnowIsUnsupported) {
+TEST(HttpPeers, UnknownVerbIsUnsupported) {
   HttpFixture fixture;
-  EXPECT_EQ(ask(fixture, fixture.one()).code, ErrorCode::unavailable) << "it does not serve yet";
-  fixture.two().serve(answer_verbs);
+  EXPECT_EQ(ask(fixture, fixture.one()).code, ErrorCode::unavailable) << "no handler is set yet";
+  fixture.two().serve(test_handler);
   EXPECT_EQ(ask(fixture, fixture.one(), "nonsense").code, ErrorCode::unsupported);
   EXPECT_EQ(ask(fixture, fixture.one(), "No Verb").code, ErrorCode::invalid);
 }
 
-// The words of a request by `call`, as they go over the wire.
+// Returns the HTTP request for `call` as it is sent on the wire.
 std::string wire(const Call& call, const std::string& secret) {
   std::string text = "POST /v2/_hansa/peer/" + call.verb + " HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n";
   const auto headers = call_headers(call, secret);
@@ -53,31 +54,31 @@ std::string wire(const Call& call, const std::string& secret) {
   return text + "\r\n";
 }
 
-TEST(HttpPeers, ARequestSeenBeforeIsNotServedAgain) {
+TEST(HttpPeers, ReplayedRequestIsRejected) {
   HttpFixture fixture;
-  fixture.two().serve(answer_verbs);
+  fixture.two().serve(test_handler);
   http::test::Client client(fixture.port());
   Call call{.verb = "echo", .arguments = "{}", .from = "one", .to = "two", .boot = "", .nonce = std::string(32, 'a')};
   const auto challenged = client.ask(wire(call, "secret"));
   EXPECT_EQ(challenged.status, challenge);
   call.boot = challenged.field("Hansa-Boot");
-  EXPECT_EQ(client.ask(wire(call, "secret")).status, answered);
+  EXPECT_EQ(client.ask(wire(call, "secret")).status, succeeded);
   EXPECT_EQ(client.ask(wire(call, "secret")).status, repeated);
   const std::string genuine = wire(call, "secret");
   std::string altered = genuine;
   altered.replace(altered.find("{}"), 2, "[]");
-  EXPECT_EQ(client.ask(altered).status, stranger);
+  EXPECT_EQ(client.ask(altered).status, unauthorized);
 }
 
-TEST(HttpPeers, AFullMemoryBeginsANewEpochAndLosesNoCall) {
+TEST(HttpPeers, FullReplayGuardStartsNewEpochWithoutLosingCalls) {
   HttpFixture fixture(std::nullopt, 3);
-  fixture.two().serve(answer_verbs);
+  fixture.two().serve(test_handler);
   for (int i = 0; i < 20; ++i) EXPECT_EQ(ask(fixture, fixture.one()).result, "one {}");
 }
 
 io::Task<void> many(HttpPeers* peers, io::Executor* executor, int* right) {
   io::TaskScope scope(*executor);
-  std::vector<Called> called(100);
+  std::vector<CallOutcome> called(100);
   for (std::size_t i = 0; i < called.size(); ++i) {
     auto body = std::make_shared<TextSource>(std::string(10'000, 'x') + std::to_string(i));
     scope.spawn("call", call_peer(peers, "two", {"reverse", "{}", std::move(body)}, 30s, &called[i]));
@@ -90,26 +91,27 @@ io::Task<void> many(HttpPeers* peers, io::Executor* executor, int* right) {
   }
 }
 
-TEST(HttpPeers, AHundredCallsAtOnceGetTheirOwnAnswers) {
+TEST(HttpPeers, ConcurrentCallsGetTheirOwnResponses) {
   TlsFixture fixture;
-  fixture.two().serve(answer_verbs);
+  fixture.two().serve(test_handler);
   int right = 0;
   fixture.run(many(&fixture.one(), &fixture.loops().executor(0), &right));
   EXPECT_EQ(right, 100);
 }
 
-io::Task<void> join(http::Client* client, std::string address, std::string ca, std::string request, Called* called) {
+io::Task<void> join(http::Client* client, std::string address, std::string ca, std::string request,
+                    CallOutcome* called) {
   auto answer = co_await call_join(*client, address, ca, request);
   if (answer) called->result = *answer;
   if (!answer) called->code = answer.error().code;
 }
 
-TEST(HttpPeers, AMachineJoinsThatKnowsOnlyTheAuthoritysFingerprint) {
+TEST(HttpPeers, JoinNeedsOnlyCaFingerprint) {
   TlsFixture fixture;
   auto client = http::Client::make(fixture.loops(), {});
   ASSERT_TRUE(client);
   const auto joined = [&](const std::string& ca, const std::string& request) {
-    Called called;
+    CallOutcome called;
     fixture.run(join(client->get(), fixture.address(), ca, request, &called));
     return called;
   };

@@ -1,4 +1,4 @@
-// The promises of io/peer_network.h, kept by the simulated network and by HTTP.
+// Checks that the simulated network and HttpPeers both meet the contract of io/peer_network.h.
 #include <gtest/gtest.h>
 
 #include <atomic>
@@ -6,8 +6,8 @@
 
 #include "http/testing/certificates.h"
 #include "io/wait.h"
-#include "peer/testing/fixture.h"
 #include "peer/body_text.h"
+#include "peer/testing/fixture.h"
 #include "sim/ports/network.h"
 
 namespace hansa::peer {
@@ -37,9 +37,9 @@ class SimFixture {
 template <class Fixture>
 class PeerContract : public testing::Test {
  protected:
-  PeerContract() { fixture.two().serve(answer_verbs); }
-  Called call(io::PeerRequest request, io::Duration limit = 20s, const char* to = "two") {
-    Called called;
+  PeerContract() { fixture.two().serve(test_handler); }
+  CallOutcome call(io::PeerRequest request, io::Duration limit = 20s, const char* to = "two") {
+    CallOutcome called;
     fixture.run(call_peer(&fixture.one(), to, std::move(request), limit, &called));
     return called;
   }
@@ -48,9 +48,9 @@ class PeerContract : public testing::Test {
 using Fixtures = testing::Types<SimFixture, HttpFixture, TlsFixture>;
 TYPED_TEST_SUITE(PeerContract, Fixtures);
 
-TYPED_TEST(PeerContract, ArgumentsAndResultArriveAsTheyAre) {
+TYPED_TEST(PeerContract, ArgumentsAndResultArriveUnchanged) {
   const std::string arguments = "{\"a\": \"\xc3\xa4 % \\u0000 b\"} ";
-  const Called called = this->call({"echo", arguments, nullptr});
+  const CallOutcome called = this->call({"echo", arguments, nullptr});
   EXPECT_EQ(called.result, "one " + arguments) << called.message;
   EXPECT_FALSE(called.has_body);
 }
@@ -58,20 +58,20 @@ TYPED_TEST(PeerContract, ArgumentsAndResultArriveAsTheyAre) {
 TYPED_TEST(PeerContract, BodiesStreamInBothDirections) {
   for (const std::size_t size : {std::size_t{0}, std::size_t{1}, std::size_t{3'000'000}}) {
     const std::string text(size, 'x');
-    const Called called = this->call({"reverse", "{}", std::make_shared<TextSource>(text + "y")});
+    const CallOutcome called = this->call({"reverse", "{}", std::make_shared<TextSource>(text + "y")});
     EXPECT_TRUE(called.has_body);
     EXPECT_TRUE(called.body == "y" + text) << called.message;
   }
 }
 
-TYPED_TEST(PeerContract, AnErrorOfTheHandlerIsTheCallers) {
-  const Called called = this->call({"fail", "{}", std::make_shared<TextSource>(std::string(2'000'000, 'x'))});
+TYPED_TEST(PeerContract, HandlerErrorReachesCaller) {
+  const CallOutcome called = this->call({"fail", "{}", std::make_shared<TextSource>(std::string(2'000'000, 'x'))});
   EXPECT_EQ(called.code, ErrorCode::precondition);
   EXPECT_EQ(called.subject, Subject::upload);
   EXPECT_EQ(called.message, "not \"now\"\n");
 }
 
-TYPED_TEST(PeerContract, WhoIsNotThereIsUnavailable) {
+TYPED_TEST(PeerContract, UnknownNodeIsUnavailable) {
   EXPECT_EQ(this->call({"echo", "{}", nullptr}, 20s, "three").code, ErrorCode::unavailable);
 }
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "http/protocol/text.h"
 #include "crypto/mac.h"
+#include "http/protocol/text.h"
 
 namespace hansa::peer {
 namespace {
@@ -64,32 +64,32 @@ std::string call_mac(const Call& call, std::string_view secret) {
   return crypto::hmac_sha256_hex(secret, text);
 }
 
-std::string answer_mac(const Answer& answer, std::string_view nonce, std::string_view secret) {
+std::string reply_mac(const Reply& reply, std::string_view nonce, std::string_view secret) {
   std::string text;
   append(text, "hansa peer answer");
   append(text, nonce);
-  append(text, std::to_string(answer.status));
-  append(text, answer.text);
-  append(text, answer.body ? "body" : "none");
+  append(text, std::to_string(reply.status));
+  append(text, reply.text);
+  append(text, reply.body ? "body" : "none");
   return crypto::hmac_sha256_hex(secret, text);
 }
 
-bool carries(const http::Headers& headers, const std::string& mac) {
+bool has_mac(const http::Headers& headers, const std::string& mac) {
   const auto sent = headers.all(mac_field);
   return sent.size() == 1 && crypto::equal_in_constant_time(sent.front(), mac);
 }
 
 const char* field_of(int status) {
-  if (status == answered) return result_field;
+  if (status == succeeded) return result_field;
   return status == challenge ? boot_field : error_field;
 }
 
 template <class Enum>
-Enum named(std::string_view name, Enum last, Enum otherwise) {
+Enum parse_enum(std::string_view name, Enum last, Enum fallback) {
   for (int i = 0; i <= static_cast<int>(last); ++i) {
     if (to_string(static_cast<Enum>(i)) == name) return static_cast<Enum>(i);
   }
-  return otherwise;
+  return fallback;
 }
 
 }  // namespace
@@ -101,10 +101,11 @@ bool is_verb(std::string_view verb) {
 }
 
 Result<http::Headers> call_headers(const Call& call, std::string_view secret) {
-  if (!is_verb(call.verb)) return make_error(ErrorCode::invalid, "\"" + call.verb + "\" is no verb of the protocol");
+  if (!is_verb(call.verb)) return make_error(ErrorCode::invalid, "\"" + call.verb + "\" is not a valid peer verb");
   std::string arguments = encode(call.arguments);
   if (arguments.size() > max_field_bytes) {
-    return make_error(ErrorCode::too_large, "the arguments of " + call.verb + " are larger than a member takes");
+    return make_error(ErrorCode::too_large,
+                      "the arguments of " + call.verb + " exceed the size limit of a peer request");
   }
   http::Headers headers;
   headers.add(from_field, encode(call.from));
@@ -119,7 +120,8 @@ Result<http::Headers> call_headers(const Call& call, std::string_view secret) {
 Result<Call> read_call(const http::Request& request) {
   Call call;
   call.verb = request.path().substr(peer_path.size());
-  if (!is_verb(call.verb)) return make_error(ErrorCode::invalid, Subject::request, "this is no verb of the protocol");
+  if (!is_verb(call.verb))
+    return make_error(ErrorCode::invalid, Subject::request, "the path does not contain a valid peer verb");
   HANSA_TRY(call.arguments, decode(request.headers, arguments_field));
   HANSA_TRY(call.from, decode(request.headers, from_field));
   HANSA_TRY(call.to, decode(request.headers, to_field));
@@ -127,31 +129,31 @@ Result<Call> read_call(const http::Request& request) {
   HANSA_TRY(call.nonce, decode(request.headers, nonce_field));
   call.body = request.chunked;
   if (call.nonce.size() != 2 * nonce_bytes) {
-    return make_error(ErrorCode::invalid, Subject::request, "a call carries a nonce of 32 digits");
+    return make_error(ErrorCode::invalid, Subject::request, "the nonce of a call must have 32 digits");
   }
   return call;
 }
 
-bool is_genuine(const Call& call, const http::Headers& headers, std::string_view secret) {
-  return carries(headers, call_mac(call, secret));
+bool has_valid_mac(const Call& call, const http::Headers& headers, std::string_view secret) {
+  return has_mac(headers, call_mac(call, secret));
 }
 
-http::Headers answer_headers(const Answer& answer, std::string_view nonce, std::string_view secret) {
+http::Headers reply_headers(const Reply& reply, std::string_view nonce, std::string_view secret) {
   http::Headers headers;
-  headers.add(field_of(answer.status), encode(answer.text));
-  if (answer.body) headers.add(body_field, "1");
-  headers.add(mac_field, answer_mac(answer, nonce, secret));
+  headers.add(field_of(reply.status), encode(reply.text));
+  if (reply.body) headers.add(body_field, "1");
+  headers.add(mac_field, reply_mac(reply, nonce, secret));
   return headers;
 }
 
-Result<Answer> read_answer(int status, const http::Headers& headers) {
-  Answer answer{.status = status, .text = {}, .body = headers.get(body_field) == "1"};
-  HANSA_TRY(answer.text, decode(headers, field_of(status)));
-  return answer;
+Result<Reply> read_reply(int status, const http::Headers& headers) {
+  Reply reply{.status = status, .text = {}, .body = headers.get(body_field) == "1"};
+  HANSA_TRY(reply.text, decode(headers, field_of(status)));
+  return reply;
 }
 
-bool is_genuine(const Answer& answer, const http::Headers& headers, std::string_view nonce, std::string_view secret) {
-  return carries(headers, answer_mac(answer, nonce, secret));
+bool has_valid_mac(const Reply& reply, const http::Headers& headers, std::string_view nonce, std::string_view secret) {
+  return has_mac(headers, reply_mac(reply, nonce, secret));
 }
 
 std::string error_text(const Error& error) {
@@ -169,9 +171,9 @@ Error read_error(std::string_view text) {
     return json[name].get<std::string>();
   };
   const std::string message = field("message");
-  return make_error(named(field("code"), ErrorCode::internal, ErrorCode::internal),
-                    named(field("subject"), Subject::file, Subject::none),
-                    message.empty() ? "a member sent an error that cannot be understood" : message);
+  return make_error(parse_enum(field("code"), ErrorCode::internal, ErrorCode::internal),
+                    parse_enum(field("subject"), Subject::file, Subject::none),
+                    message.empty() ? "a peer sent a malformed error" : message);
 }
 
 }  // namespace hansa::peer

@@ -1,13 +1,13 @@
-// ReplayGuard: lets every call of this boot through once. The boot nonce is random and new with each start and with
-// each epoch: when the set of seen nonces is full, a new epoch begins, and calls made for the old one are refused with
-// the new nonce, so the set never grows and nothing old is ever let in. Thread-safe.
+// ReplayGuard admits each peer call at most once. A call must carry this node's boot nonce, a random value that changes
+// on every start. The guard stores the nonces of admitted calls. When that set is full, it starts a new epoch by
+// clearing the set and changing the boot nonce. This bounds memory and still rejects all old calls. Thread-safe.
 #pragma once
 
 #include <string>
 #include <unordered_set>
 
-#include "io/random.h"
 #include "base/mutex.h"
+#include "io/random.h"
 
 namespace hansa::peer {
 
@@ -15,7 +15,7 @@ class ReplayGuard {
  public:
   ReplayGuard(io::Random& random, std::size_t capacity);
   enum class Verdict : std::uint8_t { fresh, repeated, other_boot };
-  // Only for calls whose MAC holds.
+  // Checks and records a call. REQUIRES: its MAC has been verified.
   Verdict admit(const std::string& boot, const std::string& nonce);
   std::string boot();
 
@@ -23,8 +23,8 @@ class ReplayGuard {
   io::Random& random_;
   const std::size_t capacity_;
   Mutex lock_;
-  std::string boot_;                      // under lock_
-  std::unordered_set<std::string> seen_;  // under lock_; never iterated
+  std::string boot_ HANSA_GUARDED_BY(lock_);
+  std::unordered_set<std::string> seen_ HANSA_GUARDED_BY(lock_);  // Never iterated.
 };
 
 }  // namespace hansa::peer

@@ -15,7 +15,7 @@ namespace hansa::pki {
 namespace {
 
 constexpr int serial_bytes = 16;
-constexpr std::int64_t renew_fraction = 3;  // renewed when 1/3 of the life is left
+constexpr std::int64_t renew_fraction = 3;  // Renew when a third of the lifetime remains.
 
 template <auto Free>
 struct Deleter {
@@ -31,12 +31,13 @@ using Extension = std::unique_ptr<X509_EXTENSION, Deleter<X509_EXTENSION_free>>;
 using Names = std::unique_ptr<GENERAL_NAMES, Deleter<GENERAL_NAMES_free>>;
 using Number = std::unique_ptr<BIGNUM, Deleter<BN_free>>;
 
-Error failed(std::string_view what) {
+Error openssl_error(std::string_view what) {
   const unsigned long code = ERR_get_error();
   std::array<char, 256> text{};
   ERR_error_string_n(code, text.data(), text.size());
   ERR_clear_error();
-  return make_error(ErrorCode::internal, std::string(what) + ": " + (code != 0 ? text.data() : "OpenSSL refused"));
+  return make_error(ErrorCode::internal,
+                    "failed to " + std::string(what) + ": " + (code != 0 ? text.data() : "unknown OpenSSL error"));
 }
 
 Bio reader(const std::string& text) {
@@ -51,41 +52,41 @@ std::string written(const Bio& bio) {
 Result<Certificate> parse_certificate(const std::string& pem) {
   Certificate out(PEM_read_bio_X509(reader(pem).get(), nullptr, nullptr, nullptr));
   ERR_clear_error();
-  if (!out) return make_error(ErrorCode::corrupt, Subject::file, "this is no PEM certificate");
+  if (!out) return make_error(ErrorCode::corrupt, Subject::file, "not a PEM certificate");
   return out;
 }
 Result<Key> parse_key(const std::string& pem) {
   Key out(PEM_read_bio_PrivateKey(reader(pem).get(), nullptr, nullptr, nullptr));
   ERR_clear_error();
-  if (!out) return make_error(ErrorCode::invalid, "this is no private key in PEM");
+  if (!out) return make_error(ErrorCode::invalid, "not a PEM private key");
   return out;
 }
 Result<Key> parse_public_key(const std::string& pem) {
   Key out(PEM_read_bio_PUBKEY(reader(pem).get(), nullptr, nullptr, nullptr));
   ERR_clear_error();
-  if (!out) return make_error(ErrorCode::invalid, "this is no public key in PEM");
+  if (!out) return make_error(ErrorCode::invalid, "not a PEM public key");
   return out;
 }
 
 Result<Key> new_key() {
   Key out(EVP_EC_gen("P-256"));
-  if (!out) return failed("making a key");
+  if (!out) return openssl_error("generate a key");
   return out;
 }
 Result<std::string> text_of(const Key& key) {
   const Bio bio(BIO_new(BIO_s_mem()));
   if (PEM_write_bio_PKCS8PrivateKey(bio.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) != 1) {
-    return failed("writing a key");
+    return openssl_error("encode a key");
   }
   return written(bio);
 }
 Result<std::string> text_of(const Certificate& certificate) {
   const Bio bio(BIO_new(BIO_s_mem()));
-  if (PEM_write_bio_X509(bio.get(), certificate.get()) != 1) return failed("writing a certificate");
+  if (PEM_write_bio_X509(bio.get(), certificate.get()) != 1) return openssl_error("encode a certificate");
   return written(bio);
 }
 
-std::time_t seconds(io::WallTime time) {
+std::time_t to_time_t(io::WallTime time) {
   return static_cast<std::time_t>(std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count());
 }
 
@@ -93,20 +94,21 @@ Result<void> add_extension(X509* certificate, X509* issuer, int id, const char* 
   X509V3_CTX context;
   X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
   const Extension extension(X509V3_EXT_conf_nid(nullptr, &context, id, value));
-  if (!extension || X509_add_ext(certificate, extension.get(), -1) != 1) return failed("making a certificate");
+  if (!extension || X509_add_ext(certificate, extension.get(), -1) != 1)
+    return openssl_error("add a certificate extension");
   return {};
 }
 
-// Serial number, names, validity and key; extensions and signature are the caller's.
+// Creates a certificate with a serial number, subject, validity and key. The caller adds extensions and signs it.
 Result<Certificate> begin_certificate(const std::string& common_name, EVP_PKEY* key, io::WallTime begin,
                                       io::WallTime end) {
   Certificate out(X509_new());
   std::array<unsigned char, serial_bytes> serial{};
-  if (!out || RAND_bytes(serial.data(), serial_bytes) != 1) return failed("making a certificate");
-  serial[0] = static_cast<unsigned char>((serial[0] & 0x7F) | 0x40);  // positive and of full length
+  if (!out || RAND_bytes(serial.data(), serial_bytes) != 1) return openssl_error("create a certificate");
+  serial[0] = static_cast<unsigned char>((serial[0] & 0x7F) | 0x40);  // Makes the number positive and of full length.
   const Number number(BN_bin2bn(serial.data(), serial_bytes, nullptr));
-  const auto from = seconds(begin);
-  const auto until = seconds(end);
+  const auto from = to_time_t(begin);
+  const auto until = to_time_t(end);
   X509_NAME* name = X509_get_subject_name(out.get());
   const bool made =
       number && BN_to_ASN1_INTEGER(number.get(), X509_get_serialNumber(out.get())) != nullptr &&
@@ -115,7 +117,7 @@ Result<Certificate> begin_certificate(const std::string& common_name, EVP_PKEY* 
       X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, reinterpret_cast<const unsigned char*>(common_name.data()),
                                  static_cast<int>(common_name.size()), -1, 0) == 1 &&
       X509_set_pubkey(out.get(), key) == 1;
-  if (!made) return failed("making a certificate");
+  if (!made) return openssl_error("create a certificate");
   return out;
 }
 
@@ -140,7 +142,8 @@ Result<void> add_names(X509* certificate, const CertificateSubject& subject) {
   const Names names(GENERAL_NAMES_new());
   HANSA_CHECK(add_name(names.get(), subject.node + std::string(node_suffix)));
   for (const auto& host : subject.hosts) HANSA_CHECK(add_name(names.get(), host));
-  if (X509_add1_ext_i2d(certificate, NID_subject_alt_name, names.get(), 0, 0) != 1) return failed("naming a member");
+  if (X509_add1_ext_i2d(certificate, NID_subject_alt_name, names.get(), 0, 0) != 1)
+    return openssl_error("add the node's names to a certificate");
   return {};
 }
 
@@ -178,28 +181,29 @@ Result<std::string> make_key() {
 Result<std::string> public_key_of(const std::string& pem) {
   HANSA_TRY(const Key key, parse_key(pem));
   const Bio bio(BIO_new(BIO_s_mem()));
-  if (PEM_write_bio_PUBKEY(bio.get(), key.get()) != 1) return failed("writing a public key");
+  if (PEM_write_bio_PUBKEY(bio.get(), key.get()) != 1) return openssl_error("encode a public key");
   return written(bio);
 }
 
-Result<Authority> create_authority(io::WallTime now) {
+Result<CertificateAuthority> create_ca(io::WallTime now) {
   HANSA_TRY(const Key key, new_key());
-  // Members renew what begins in the future once a clock that was ahead is right; nobody could renew this one.
+  // Backdate the CA generously in case the clock is ahead. A node certificate that starts in the future is renewed once
+  // the clock is corrected, but the CA cannot be renewed.
   HANSA_TRY(const Certificate made,
-            begin_certificate("Hansa cluster authority", key.get(), now - authority_life, now + authority_life));
+            begin_certificate("Hansa cluster authority", key.get(), now - ca_lifetime, now + ca_lifetime));
   X509* raw = made.get();
-  if (X509_set_issuer_name(raw, X509_get_subject_name(raw)) != 1) return failed("making an authority");
+  if (X509_set_issuer_name(raw, X509_get_subject_name(raw)) != 1) return openssl_error("create the CA certificate");
   HANSA_CHECK(add_extension(raw, raw, NID_basic_constraints, "critical,CA:TRUE,pathlen:0"));
   HANSA_CHECK(add_extension(raw, raw, NID_key_usage, "critical,keyCertSign,cRLSign"));
   HANSA_CHECK(add_extension(raw, raw, NID_subject_key_identifier, "hash"));
-  if (X509_sign(raw, key.get(), EVP_sha256()) == 0) return failed("signing an authority");
-  Authority out;
+  if (X509_sign(raw, key.get(), EVP_sha256()) == 0) return openssl_error("sign the CA certificate");
+  CertificateAuthority out;
   HANSA_TRY(out.certificate, text_of(made));
   HANSA_TRY(out.key, text_of(key));
   return out;
 }
 
-Result<std::string> issue_certificate(const Authority& authority, const CertificateSubject& subject,
+Result<std::string> issue_certificate(const CertificateAuthority& authority, const CertificateSubject& subject,
                                       const std::string& public_key, io::WallTime now) {
   if (subject.hosts.size() >= max_names) {
     return make_error(ErrorCode::too_many, "a certificate has at most " + std::to_string(max_names) + " names");
@@ -208,16 +212,16 @@ Result<std::string> issue_certificate(const Authority& authority, const Certific
   HANSA_TRY(const Key issuer_key, parse_key(authority.key));
   HANSA_TRY(const Key key, parse_public_key(public_key));
   HANSA_TRY(const Certificate made,
-            begin_certificate(subject.node, key.get(), now - clock_skew, now + certificate_life));
+            begin_certificate(subject.node, key.get(), now - clock_skew, now + certificate_lifetime));
   X509* raw = made.get();
-  if (X509_set_issuer_name(raw, X509_get_subject_name(issuer.get())) != 1) return failed("issuing a certificate");
+  if (X509_set_issuer_name(raw, X509_get_subject_name(issuer.get())) != 1) return openssl_error("issue a certificate");
   HANSA_CHECK(add_extension(raw, issuer.get(), NID_basic_constraints, "critical,CA:FALSE"));
   HANSA_CHECK(add_extension(raw, issuer.get(), NID_key_usage, "critical,digitalSignature"));
   HANSA_CHECK(add_extension(raw, issuer.get(), NID_ext_key_usage, "serverAuth,clientAuth"));
   HANSA_CHECK(add_extension(raw, issuer.get(), NID_subject_key_identifier, "hash"));
   HANSA_CHECK(add_extension(raw, issuer.get(), NID_authority_key_identifier, "keyid"));
   HANSA_CHECK(add_names(raw, subject));
-  if (X509_sign(raw, issuer_key.get(), EVP_sha256()) == 0) return failed("signing a certificate");
+  if (X509_sign(raw, issuer_key.get(), EVP_sha256()) == 0) return openssl_error("sign a certificate");
   HANSA_TRY(const std::string text, text_of(made));
   return text + authority.certificate;
 }
@@ -229,13 +233,13 @@ Result<CertificateInfo> inspect_certificate(const std::string& pem) {
                          .names = names_of(certificate)};
 }
 
-Result<bool> names_all(const std::string& pem, const std::vector<std::string>& hosts) {
+Result<bool> is_valid_for_hosts(const std::string& pem, const std::vector<std::string>& hosts) {
   HANSA_TRY(const Certificate certificate, parse_certificate(pem));
-  const auto named = [&certificate](const std::string& host) {
+  const auto is_covered = [&certificate](const std::string& host) {
     return X509_check_ip_asc(certificate.get(), host.c_str(), 0) == 1 ||
            X509_check_host(certificate.get(), host.data(), host.size(), 0, nullptr) == 1;
   };
-  const bool all = std::ranges::all_of(hosts, named);
+  const bool all = std::ranges::all_of(hosts, is_covered);
   ERR_clear_error();
   return all;
 }
@@ -244,11 +248,12 @@ bool renewal_due(const CertificateInfo& info, io::WallTime now) {
   return now < info.from || info.until - now <= (info.until - info.from) / renew_fraction;
 }
 
-Result<std::string> authority_fingerprint(const std::string& pem) {
+Result<std::string> ca_fingerprint(const std::string& pem) {
   HANSA_TRY(const Certificate certificate, parse_certificate(pem));
   std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
   unsigned length = 0;
-  if (X509_digest(certificate.get(), EVP_sha256(), hash.data(), &length) != 1) return failed("hashing a certificate");
+  if (X509_digest(certificate.get(), EVP_sha256(), hash.data(), &length) != 1)
+    return openssl_error("hash a certificate");
   return hex_encode({reinterpret_cast<const std::byte*>(hash.data()), length});
 }
 

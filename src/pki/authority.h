@@ -1,10 +1,10 @@
-// The cluster's certificate authority and the certificates that it issues: EC P-256, SHA-256, PEM. Values in memory;
-// files are the cluster directory's (cluster_directory.h). Keys come from OpenSSL's generator, never from io::Random.
+// The cluster's certificate authority (CA) and the node certificates that it issues, using EC P-256, SHA-256 and PEM.
+// These functions work on values in memory. For the files, see cluster_directory.h. Keys come from OpenSSL's generator,
+// never from io::Random.
 //
-// A member's certificate serves and calls (server and client usage). It names the hosts and addresses given, and the
-// member itself as "<node id>.node.hansa", the name that peers ask for. A chain is the certificate followed by the
-// authority's: a machine that joins checks that one by its fingerprint. Wall time decides validity: certificates are
-// an exception to P10.
+// A node certificate is valid for both server and client use. It contains the node's host names and addresses, and
+// "<node id>.node.hansa", which is the name that peers verify. A chain is the node certificate followed by the CA
+// certificate, which a joining node checks by fingerprint. Validity depends on the wall clock, an exception to P10.
 #pragma once
 
 #include <string>
@@ -15,44 +15,46 @@
 
 namespace hansa::pki {
 
-inline constexpr io::Duration authority_life = std::chrono::hours(24 * 3650);
-inline constexpr io::Duration certificate_life = std::chrono::hours(24 * 90);
-inline constexpr io::Duration clock_skew = std::chrono::hours(1);  // members' certificates are valid since so long ago
+inline constexpr io::Duration ca_lifetime = std::chrono::hours(24 * 3650);
+inline constexpr io::Duration certificate_lifetime = std::chrono::hours(24 * 90);
+inline constexpr io::Duration clock_skew = std::chrono::hours(1);  // Node certificates are backdated by this much.
 inline constexpr std::string_view node_suffix = ".node.hansa";
-inline constexpr std::size_t max_names = 64;  // of one certificate
+inline constexpr std::size_t max_names = 64;  // Per certificate.
 
-struct Authority {
+struct CertificateAuthority {
   std::string certificate;  // PEM
-  std::string key;          // PEM; whoever has it can issue
+  std::string key;          // PEM. It is all that is needed to issue certificates.
 };
-Result<Authority> create_authority(io::WallTime now);
+Result<CertificateAuthority> create_ca(io::WallTime now);
 
-// A new private key, PEM.
+// Generates a private key in PEM.
 Result<std::string> make_key();
-// Its public half, PEM. invalid: no private key.
+// Returns the public key in PEM. Fails with invalid if `key` is not a private key.
 Result<std::string> public_key_of(const std::string& key);
 
 struct CertificateSubject {
-  std::string node;                // id
-  std::vector<std::string> hosts;  // names and IP addresses that it is reached by
+  std::string node;                // The node id.
+  std::vector<std::string> hosts;  // The node's host names and IP addresses.
 };
-// The chain for the owner of `public_key`. invalid: a name or a key that cannot be used.
-Result<std::string> issue_certificate(const Authority& authority, const CertificateSubject& subject,
+// Issues a certificate for `public_key` and returns its chain. Fails with invalid if a name or key is unusable.
+Result<std::string> issue_certificate(const CertificateAuthority& authority, const CertificateSubject& subject,
                                       const std::string& public_key, io::WallTime now);
 
 struct CertificateInfo {
   io::WallTime from;
   io::WallTime until;
-  std::vector<std::string> names;  // alternative names, in order
+  std::vector<std::string> names;  // Subject alternative names, in order.
 };
-// Of the first certificate of a PEM text. corrupt(file): there is none.
+// Describes the first certificate in `pem`. Fails with corrupt(file) if there is none.
 Result<CertificateInfo> inspect_certificate(const std::string& pem);
-// Whether the first certificate of a PEM text is good for all of these host names and IP addresses. corrupt(file).
-Result<bool> names_all(const std::string& pem, const std::vector<std::string>& hosts);
-// A third of its life or less is left (or it is not valid yet: the clock was wrong when it was issued).
+// Returns true if the first certificate in `pem` is valid for all of `hosts`. Fails with corrupt(file) if there is
+// none.
+Result<bool> is_valid_for_hosts(const std::string& pem, const std::vector<std::string>& hosts);
+// Returns true if at most a third of the lifetime remains, or if the certificate is not yet valid because the clock was
+// wrong when it was issued.
 bool renewal_due(const CertificateInfo& info, io::WallTime now);
 
-// SHA-256 of the authority's certificate (DER), 64 lower-case hexadecimal digits.
-Result<std::string> authority_fingerprint(const std::string& pem);
+// Returns the SHA-256 of the CA certificate's DER form as 64 lower-case hexadecimal digits.
+Result<std::string> ca_fingerprint(const std::string& pem);
 
 }  // namespace hansa::pki

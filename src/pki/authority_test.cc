@@ -13,7 +13,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Runs openssl; whether it ended well.
+// Runs openssl and returns true if it succeeds.
 bool openssl(std::vector<std::string> words) {
   words.insert(words.begin(), "openssl");
   std::vector<char*> arguments;
@@ -39,11 +39,11 @@ class AuthorityTest : public testing::Test {
 
   sim::RealHarness harness;
   const io::WallTime now = harness.clock().wall();
-  const Authority authority = create_authority(now).value();
+  const CertificateAuthority authority = create_ca(now).value();
   const std::string key = make_key().value();
 };
 
-TEST_F(AuthorityTest, OpensslBelievesAMembersCertificateForServingAndCalling) {
+TEST_F(AuthorityTest, OpensslAcceptsNodeCertificateForServerAndClientUse) {
   const auto ca = put("ca.crt", authority.certificate);
   const auto node = put("node.crt", issue("a1", {"alpha.example", "192.0.2.7", "2001:db8::7"}));
   for (const char* purpose : {"sslserver", "sslclient"}) {
@@ -56,19 +56,19 @@ TEST_F(AuthorityTest, OpensslBelievesAMembersCertificateForServingAndCalling) {
   EXPECT_FALSE(openssl({"verify", "-CAfile", ca, "-verify_hostname", "b2.node.hansa", node}));
 }
 
-TEST_F(AuthorityTest, AnotherAuthorityDoesNotVouch) {
-  const auto other = put("other.crt", create_authority(now).value().certificate);
+TEST_F(AuthorityTest, OtherCaDoesNotVerifyCertificate) {
+  const auto other = put("other.crt", create_ca(now).value().certificate);
   EXPECT_FALSE(openssl({"verify", "-CAfile", other, put("node.crt", issue("a1", {}))}));
 }
 
-TEST_F(AuthorityTest, OneThatWasMadeWhileTheClockWasAheadIsBelievedOnceItIsRight) {
-  const Authority ahead = create_authority(now + 24h * 365).value();
+TEST_F(AuthorityTest, CaCreatedWithClockAheadIsValidAfterCorrection) {
+  const CertificateAuthority ahead = create_ca(now + 24h * 365).value();
   const auto chain = issue_certificate(ahead, {.node = "a1", .hosts = {}}, public_key_of(key).value(), now).value();
   EXPECT_TRUE(openssl({"verify", "-CAfile", put("ahead.crt", ahead.certificate), put("node.crt", chain)}));
 }
 
-TEST_F(AuthorityTest, AMemberCannotIssue) {
-  const Authority member{.certificate = issue("a1", {}), .key = key};
+TEST_F(AuthorityTest, NodeCertificateCannotIssueCertificates) {
+  const CertificateAuthority member{.certificate = issue("a1", {}), .key = key};
   const auto ca = put("ca.crt", authority.certificate);
   const auto forged = issue_certificate(member, {.node = "b2", .hosts = {}}, public_key_of(key).value(), now);
   ASSERT_TRUE(forged);
@@ -76,30 +76,30 @@ TEST_F(AuthorityTest, AMemberCannotIssue) {
       openssl({"verify", "-CAfile", ca, "-untrusted", put("a.crt", member.certificate), put("b.crt", *forged)}));
 }
 
-TEST_F(AuthorityTest, ServesTheAuthorityAlongSoThatItsFingerprintCanBeChecked) {
+TEST_F(AuthorityTest, ChainIncludesCaCertificate) {
   const std::string chain = issue("a1", {});
-  EXPECT_EQ(authority_fingerprint(chain.substr(chain.rfind("-----BEGIN"))).value(),
-            authority_fingerprint(authority.certificate).value());
-  EXPECT_EQ(authority_fingerprint(authority.certificate)->size(), 64U);
+  EXPECT_EQ(ca_fingerprint(chain.substr(chain.rfind("-----BEGIN"))).value(),
+            ca_fingerprint(authority.certificate).value());
+  EXPECT_EQ(ca_fingerprint(authority.certificate)->size(), 64U);
 }
 
-TEST_F(AuthorityTest, ACertificateIsRenewedWhenAThirdOfItsLifeIsLeft) {
+TEST_F(AuthorityTest, RenewalIsDueWithAThirdOfLifetimeLeft) {
   const auto info = inspect_certificate(issue("a1", {"alpha.example", "192.0.2.7"})).value();
   EXPECT_THAT(info.names, testing::ElementsAre("a1.node.hansa", "alpha.example", "192.0.2.7"));
   EXPECT_FALSE(renewal_due(info, now));
-  EXPECT_FALSE(renewal_due(info, now + certificate_life * 2 / 3 - 2h));
-  EXPECT_TRUE(renewal_due(info, now + certificate_life * 2 / 3 + 2h));
-  EXPECT_TRUE(renewal_due(info, now + certificate_life + 2h));
+  EXPECT_FALSE(renewal_due(info, now + certificate_lifetime * 2 / 3 - 2h));
+  EXPECT_TRUE(renewal_due(info, now + certificate_lifetime * 2 / 3 + 2h));
+  EXPECT_TRUE(renewal_due(info, now + certificate_lifetime + 2h));
   EXPECT_TRUE(renewal_due(info, now - 48h));
 }
 
-TEST_F(AuthorityTest, KnowsWhetherACertificateNamesAMachineThatHasAnotherAddressNow) {
+TEST_F(AuthorityTest, DetectsHostsMissingFromCertificate) {
   const auto pem = issue("a1", {"localhost", "alpha.example", "192.0.2.7", "2001:db8::7"});
-  EXPECT_TRUE(names_all(pem, {}).value());
-  EXPECT_TRUE(names_all(pem, {"localhost", "alpha.example", "192.0.2.7", "2001:db8:0::7"}).value());
-  EXPECT_FALSE(names_all(pem, {"localhost", "192.0.2.8"}).value());
-  EXPECT_FALSE(names_all(pem, {"beta.example"}).value());
-  EXPECT_EQ(names_all("no certificate", {"localhost"}).error().code, ErrorCode::corrupt);
+  EXPECT_TRUE(is_valid_for_hosts(pem, {}).value());
+  EXPECT_TRUE(is_valid_for_hosts(pem, {"localhost", "alpha.example", "192.0.2.7", "2001:db8:0::7"}).value());
+  EXPECT_FALSE(is_valid_for_hosts(pem, {"localhost", "192.0.2.8"}).value());
+  EXPECT_FALSE(is_valid_for_hosts(pem, {"beta.example"}).value());
+  EXPECT_EQ(is_valid_for_hosts("no certificate", {"localhost"}).error().code, ErrorCode::corrupt);
 }
 
 TEST_F(AuthorityTest, RefusesNamesAndKeysThatCannotBeUsed) {

@@ -9,14 +9,14 @@ namespace {
 
 constexpr int directory_format = 1;
 
-Error not_understood(const std::string& path, const std::string& why) {
+Error malformed_state(const std::string& path, const std::string& problem) {
   return make_error(ErrorCode::corrupt, Subject::file,
-                    path + " cannot be understood (" + why +
-                        "); it says which cluster this machine belongs to. Restore the file, or move its directory away "
-                        "and join the cluster again");
+                    path + " is malformed (" + problem +
+                        "); it identifies this machine's cluster, so restore the file, or move its directory away and "
+                        "join the cluster again");
 }
 
-bool take_texts(const nlohmann::json& json, const char* name, std::vector<std::string>& out) {
+bool read_strings(const nlohmann::json& json, const char* name, std::vector<std::string>& out) {
   const auto field = json.find(name);
   if (field == json.end() || !field->is_array()) return false;
   for (const auto& one : *field) {
@@ -26,7 +26,7 @@ bool take_texts(const nlohmann::json& json, const char* name, std::vector<std::s
   return true;
 }
 
-bool take_text(const nlohmann::json& json, const char* name, std::string& out) {
+bool read_string(const nlohmann::json& json, const char* name, std::string& out) {
   const auto field = json.find(name);
   if (field == json.end() || !field->is_string()) return false;
   out = field->get<std::string>();
@@ -69,27 +69,28 @@ Result<std::optional<ClusterDirectory>> read_cluster_directory(io::Disk& disk, c
   const std::string path = cluster_paths(root).state;
   const auto text = read_file(disk, path);
   if (!text && text.error().code == ErrorCode::not_found) return std::optional<ClusterDirectory>{};
-  if (!text && text.error().code == ErrorCode::too_large) return not_understood(path, "it is too large");
+  if (!text && text.error().code == ErrorCode::too_large) return malformed_state(path, "it is too large");
   if (!text) return text.error();
   const auto json = nlohmann::json::parse(*text, nullptr, false);
-  if (!json.is_object()) return not_understood(path, "it is not a JSON object");
+  if (!json.is_object()) return malformed_state(path, "it is not a JSON object");
   const auto format = json.find("format");
-  if (format == json.end() || *format != directory_format) return not_understood(path, "its format is unknown");
+  if (format == json.end() || *format != directory_format) return malformed_state(path, "its format is unknown");
   ClusterDirectory out;
   const auto managed = json.find("managed");
-  if (managed == json.end() || !managed->is_boolean()) return not_understood(path, "no \"managed\"");
+  if (managed == json.end() || !managed->is_boolean()) return malformed_state(path, "no \"managed\"");
   out.managed = managed->get<bool>();
-  if (!take_text(json, "cluster", out.cluster)) return not_understood(path, "no \"cluster\"");
-  if (!take_text(json, "secret", out.secret) || out.secret.empty()) return not_understood(path, "no \"secret\"");
-  if (!take_texts(json, "endpoints", out.endpoints)) return not_understood(path, "no \"endpoints\"");
-  if (!take_texts(json, "peers", out.peers)) return not_understood(path, "no \"peers\"");
+  if (!read_string(json, "cluster", out.cluster)) return malformed_state(path, "no \"cluster\"");
+  if (!read_string(json, "secret", out.secret) || out.secret.empty()) return malformed_state(path, "no \"secret\"");
+  if (!read_strings(json, "endpoints", out.endpoints)) return malformed_state(path, "no \"endpoints\"");
+  if (!read_strings(json, "peers", out.peers)) return malformed_state(path, "no \"peers\"");
   return std::optional<ClusterDirectory>(std::move(out));
 }
 
 Result<void> write_cluster_directory(io::Disk& disk, const std::string& root, const ClusterDirectory& directory) {
   const ClusterPaths paths = cluster_paths(root);
-  const nlohmann::json json = {{"format", directory_format},   {"cluster", directory.cluster},     {"secret", directory.secret},
-                               {"managed", directory.managed}, {"endpoints", directory.endpoints}, {"peers", directory.peers}};
+  const nlohmann::json json = {{"format", directory_format},       {"cluster", directory.cluster},
+                               {"secret", directory.secret},       {"managed", directory.managed},
+                               {"endpoints", directory.endpoints}, {"peers", directory.peers}};
   HANSA_CHECK(disk.make_directories(paths.directory));
   return replace_file(disk, paths.state, json.dump(1) + "\n", io::OpenMode::create_private);
 }

@@ -1,11 +1,11 @@
-// ClusterDirectory: what a member keeps on its disk about the cluster it belongs to: <root>/cluster/
+// Reads and writes <root>/cluster/, where a node stores its cluster identity:
 //
-//   cluster.json   the values below (mode 0600)
-//   ca.crt ca.key  the cluster's certificate authority: every member is an equal and can issue (key: mode 0600)
-//   node.crt node.key  this member's certificate, for serving and for calling; renewed in place before it ends
+//   cluster.json        The fields of ClusterDirectory (mode 0600).
+//   ca.crt, ca.key      The cluster's CA. Every member has the key (mode 0600) and can issue certificates.
+//   node.crt, node.key  This node's server and client certificate, which is renewed in place before it expires.
 //
-// Written by `hansa cluster init` on the first machine and by a join on every other. Files are replaced atomically and
-// fsynced. Its absence means: this machine is in no cluster.
+// `hansa cluster init` creates the directory on the first node, and joining creates it on the others. Files are
+// replaced atomically and synced. A node without it belongs to no cluster.
 #pragma once
 
 #include <optional>
@@ -18,15 +18,15 @@
 namespace hansa::pki {
 
 struct ClusterDirectory {
-  std::string cluster;                 // nonce of the cluster; a restore makes a new one
-  std::string secret;                  // between members: MACs of peer requests, upload sessions, join tokens (hex)
-  bool managed = false;                // Hansa keeps etcd itself (room voters)
-  std::vector<std::string> endpoints;  // etcd's client URLs as last known: hints for the next start
-  std::vector<std::string> peers;      // "host:port" of members' peer listeners, as last known
+  std::string cluster;   // The cluster's random id. A restore generates a new one.
+  std::string secret;    // Hexadecimal key for the MACs of peer requests, upload sessions and join tokens.
+  bool managed = false;  // True if Hansa runs etcd itself (module managed_etcd).
+  std::vector<std::string> endpoints;  // The last known client URLs of etcd, as hints for the next start.
+  std::vector<std::string> peers;      // The last known "host:port" of each member's peer listener.
 };
 
 struct ClusterPaths {
-  std::string directory;       // <root>/cluster
+  std::string directory;    // <root>/cluster
   std::string state;        // cluster.json
   std::string ca;           // PEM
   std::string ca_key;       // PEM
@@ -35,7 +35,7 @@ struct ClusterPaths {
 };
 ClusterPaths cluster_paths(const std::string& root);
 
-// nullopt: there is none. corrupt(file): it cannot be understood.
+// Reads cluster.json. Returns nullopt if it does not exist, and fails with corrupt(file) if it is malformed.
 Result<std::optional<ClusterDirectory>> read_cluster_directory(io::Disk& disk, const std::string& root);
 Result<void> write_cluster_directory(io::Disk& disk, const std::string& root, const ClusterDirectory& directory);
 

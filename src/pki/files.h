@@ -1,4 +1,4 @@
-// Small whole files of the cluster directory, replaced atomically and durable on return.
+// Reads and writes the small files in the cluster directory.
 #pragma once
 
 #include <string>
@@ -8,11 +8,11 @@
 
 namespace hansa::pki {
 
-inline constexpr std::size_t max_small_file = 64 * 1024;  // bytes
+inline constexpr std::size_t max_small_file = 64 * 1024;  // In bytes.
 
-// not_found; too_large over max_small_file.
+// Reads a whole file. Fails with not_found, or with too_large above max_small_file.
 Result<std::string> read_file(io::Disk& disk, const std::string& path);
-// `mode`: create or create_private. The directory exists.
+// Replaces a file atomically and durably. `mode` is create or create_private. The directory must exist.
 Result<void> replace_file(io::Disk& disk, const std::string& path, std::string_view text, io::OpenMode mode);
 
 }  // namespace hansa::pki

@@ -12,57 +12,56 @@ using Json = nlohmann::json;
 
 constexpr std::size_t max_node_id = 64;
 
-// Takes the fields of one message; the first that is wrong is remembered.
-class Fields {
+// Reads the fields of a JSON message and records an error if one is invalid.
+class FieldReader {
  public:
-  Fields(std::string_view text, std::string_view what) : what_(what) {
+  FieldReader(std::string_view text, std::string_view what) : what_(what) {
     if (text.size() <= max_join_message) json_ = Json::parse(text, nullptr, false);
-    if (!json_.is_object()) wrong_ = "it is no JSON object of bounded size";
+    if (!json_.is_object()) error_ = "it is too large or not a JSON object";
   }
-  Fields& take(const char* name, std::string& out) {
+  FieldReader& read(const char* name, std::string& out) {
     if (const Json* field = find(name, &Json::is_string)) out = field->get<std::string>();
     return *this;
   }
-  Fields& take(const char* name, bool& out) {
+  FieldReader& read(const char* name, bool& out) {
     if (const Json* field = find(name, &Json::is_boolean)) out = field->get<bool>();
     return *this;
   }
-  template <std::unsigned_integral Number>
-  Fields& take(const char* name, Number& out) {
+  template <std::unsigned_integral Unsigned>
+  FieldReader& read(const char* name, Unsigned& out) {
     const Json* field = find(name, &Json::is_number_unsigned);
     if (field == nullptr) return *this;
     const auto value = field->get<std::uint64_t>();
-    if (value > std::numeric_limits<Number>::max()) wrong_ = std::string(name) + " is too large";
-    out = static_cast<Number>(value);
+    if (value > std::numeric_limits<Unsigned>::max()) error_ = std::string(name) + " is too large";
+    out = static_cast<Unsigned>(value);
     return *this;
   }
-  Fields& take(const char* name, std::vector<std::string>& out) {
+  FieldReader& read(const char* name, std::vector<std::string>& out) {
     const Json* field = find(name, &Json::is_array);
     if (field == nullptr) return *this;
     for (const Json& one : *field) {
-      if (!one.is_string()) wrong_ = std::string(name) + " holds something that is no text";
-      if (wrong_.empty()) out.push_back(one.get<std::string>());
+      if (!one.is_string()) error_ = std::string(name) + " contains a value that is not a string";
+      if (error_.empty()) out.push_back(one.get<std::string>());
     }
     return *this;
   }
   Result<void> outcome() const {
-    if (wrong_.empty()) return {};
-    return make_error(
-        ErrorCode::invalid, Subject::request,
-        "the " + what_ + " cannot be understood (" + wrong_ + "); do both machines run the same version?");
+    if (error_.empty()) return {};
+    return make_error(ErrorCode::invalid, Subject::request,
+                      "the " + what_ + " is malformed (" + error_ + "); do both machines run the same version?");
   }
 
  private:
   const Json* find(const char* name, bool (Json::*is)() const noexcept) {
-    if (!wrong_.empty()) return nullptr;
+    if (!error_.empty()) return nullptr;
     const auto field = json_.find(name);
     if (field != json_.end() && ((*field).*is)()) return &*field;
-    wrong_ = std::string("no good \"") + name + "\"";
+    error_ = std::string("missing or invalid \"") + name + "\"";
     return nullptr;
   }
   Json json_;
   std::string what_;
-  std::string wrong_;
+  std::string error_;
 };
 
 bool is_node_id(std::string_view id) {
@@ -86,15 +85,15 @@ std::string encode(const JoinRequest& request) {
 
 Result<JoinRequest> decode_join_request(std::string_view text) {
   JoinRequest out;
-  Fields fields(text, "join request");
-  fields.take("token", out.token).take("node", out.node).take("publicKey", out.public_key).take("hosts", out.hosts);
-  fields.take("peer", out.peer).take("url", out.url).take("etcdHost", out.etcd_host);
-  fields.take("etcdPeerPort", out.etcd_peer_port);
+  FieldReader fields(text, "join request");
+  fields.read("token", out.token).read("node", out.node).read("publicKey", out.public_key).read("hosts", out.hosts);
+  fields.read("peer", out.peer).read("url", out.url).read("etcdHost", out.etcd_host);
+  fields.read("etcdPeerPort", out.etcd_peer_port);
   HANSA_CHECK(fields.outcome());
   return out;
 }
 
-std::string encode(const JoinAnswer& answer) {
+std::string encode(const JoinResponse& answer) {
   return Json({{"cluster", answer.directory.cluster},
                {"secret", answer.directory.secret},
                {"managed", answer.directory.managed},
@@ -107,38 +106,40 @@ std::string encode(const JoinAnswer& answer) {
       .dump();
 }
 
-Result<JoinAnswer> decode_join_answer(std::string_view text) {
-  JoinAnswer out;
-  Fields fields(text, "answer to the join");
-  fields.take("cluster", out.directory.cluster).take("secret", out.directory.secret).take("managed", out.directory.managed);
-  fields.take("endpoints", out.directory.endpoints).take("peers", out.directory.peers);
-  fields.take("ca", out.authority.certificate).take("caKey", out.authority.key);
-  fields.take("certificate", out.certificate).take("etcdQuota", out.etcd_quota);
+Result<JoinResponse> decode_join_response(std::string_view text) {
+  JoinResponse out;
+  FieldReader fields(text, "join response");
+  fields.read("cluster", out.directory.cluster)
+      .read("secret", out.directory.secret)
+      .read("managed", out.directory.managed);
+  fields.read("endpoints", out.directory.endpoints).read("peers", out.directory.peers);
+  fields.read("ca", out.authority.certificate).read("caKey", out.authority.key);
+  fields.read("certificate", out.certificate).read("etcdQuota", out.etcd_quota);
   HANSA_CHECK(fields.outcome());
   return out;
 }
 
-Result<JoinAnswer> answer_join(const JoinTerms& terms, const JoinRequest& request) {
-  HANSA_TRY(const std::string fingerprint, authority_fingerprint(terms.authority.certificate));
+Result<JoinResponse> handle_join(const JoinContext& terms, const JoinRequest& request) {
+  HANSA_TRY(const std::string fingerprint, ca_fingerprint(terms.authority.certificate));
   HANSA_CHECK(check_join_token(request.token, terms.directory.secret, fingerprint, terms.generation, terms.now));
   if (!is_node_id(request.node)) {
     return make_error(ErrorCode::invalid, Subject::request,
-                      "a node's id has 1 to 64 characters of a-z, 0-9 and '-'; this one has others");
+                      "a node id must have 1 to 64 characters from a-z, 0-9 and '-'");
   }
-  JoinAnswer out{
+  JoinResponse out{
       .directory = terms.directory, .authority = terms.authority, .certificate = {}, .etcd_quota = terms.etcd_quota};
   const CertificateSubject subject{.node = request.node, .hosts = request.hosts};
   HANSA_TRY(out.certificate, issue_certificate(terms.authority, subject, request.public_key, terms.now));
   return out;
 }
 
-Result<void> keep_join_answer(io::Disk& disk, const std::string& root, const JoinAnswer& answer,
-                              const std::string& key) {
+Result<void> save_join_response(io::Disk& disk, const std::string& root, const JoinResponse& answer,
+                                const std::string& key) {
   HANSA_TRY(const auto before, read_cluster_directory(disk, root));
   if (before && before->cluster != answer.directory.cluster) {
     return make_error(ErrorCode::conflict, Subject::file,
                       cluster_paths(root).state +
-                          " says that this machine is in another cluster; move the directory away to join this one");
+                          " shows that this machine is in another cluster; move the directory away to join this one");
   }
   const ClusterPaths paths = cluster_paths(root);
   HANSA_CHECK(disk.make_directories(paths.directory));

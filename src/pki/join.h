@@ -1,9 +1,9 @@
-// The join protocol: what a machine that joins sends to a member, and what it gets to be one itself. JSON in a request
-// and an answer of at most max_join_message each, carried by the peers' one unauthenticated route; the machine has
-// checked the member's authority by the fingerprint of its token, the member checks the token.
+// The join protocol, by which a new node obtains what it needs to become a member. The request and the response are
+// JSON of at most max_join_message bytes each, sent over the only unauthenticated peer route. The new node verifies the
+// member's CA against the fingerprint in its token, and the member verifies the token.
 //
-// Any member can answer: each has the authority's key. The machine keeps its own private key; only the public half
-// travels. The answer holds the cluster's secret and the authority's key, so it goes over TLS alone.
+// Any member can respond, because each has the CA key. The new node sends only its public key. The response contains
+// the cluster secret and the CA key, so it must be sent over TLS.
 #pragma once
 
 #include <string>
@@ -17,45 +17,48 @@
 
 namespace hansa::pki {
 
-inline constexpr std::size_t max_join_message = 64 * 1024;  // bytes
+inline constexpr std::size_t max_join_message = 64 * 1024;  // In bytes.
 
 struct JoinRequest {
   std::string token;
-  std::string node;                // id
+  std::string node;                // The node id.
   std::string public_key;          // PEM
-  std::vector<std::string> hosts;  // names and addresses of the machine, for its certificate
-  std::string peer;                // "host:port" of its peer listener
-  std::string url;                 // where clients reach it
-  std::string etcd_host;           // where its etcd would be reached, if it became a voter
+  std::vector<std::string> hosts;  // The host names and addresses for its certificate.
+  std::string peer;                // The "host:port" of its peer listener.
+  std::string url;                 // The URL at which clients reach it.
+  std::string etcd_host;           // The host of its etcd, should it become a voter.
   std::uint16_t etcd_peer_port = 0;
 };
 std::string encode(const JoinRequest& request);
-// invalid(request): too long, or a field is missing or of another kind.
+// Fails with invalid(request) if the text is too long, or a field is missing or has the wrong type.
 Result<JoinRequest> decode_join_request(std::string_view text);
 
-struct JoinAnswer {
+struct JoinResponse {
   ClusterDirectory directory;
-  Authority authority;
-  std::string certificate;       // the machine's chain
-  std::uint64_t etcd_quota = 0;  // bytes; must agree on all voters
+  CertificateAuthority authority;
+  std::string certificate;       // The new node's certificate chain.
+  std::uint64_t etcd_quota = 0;  // In bytes. It must be the same on all voters.
 };
-std::string encode(const JoinAnswer& answer);
-// invalid(request), as above.
-Result<JoinAnswer> decode_join_answer(std::string_view text);
+std::string encode(const JoinResponse& answer);
+// Fails like decode_join_request().
+Result<JoinResponse> decode_join_response(std::string_view text);
 
-struct JoinTerms {  // what the answering member knows
+// The state of the member that handles a join request.
+struct JoinContext {
   ClusterDirectory directory;
-  Authority authority;
-  std::uint64_t generation = 0;  // of tokens that are good now
+  CertificateAuthority authority;
+  std::uint64_t generation = 0;  // The generation of currently valid tokens.
   std::uint64_t etcd_quota = 0;
   io::WallTime now;
 };
-// Pure. denied: the token. invalid: a node id, name or key that cannot be used.
-Result<JoinAnswer> answer_join(const JoinTerms& terms, const JoinRequest& request);
+// Checks the token and issues a certificate, without I/O. Fails with denied if the token is rejected, and with invalid
+// if the node id, a host name or the key is unusable.
+Result<JoinResponse> handle_join(const JoinContext& terms, const JoinRequest& request);
 
-// Writes what a joined machine keeps: cluster.json comes last, so that a directory that is there is whole. `key`: the
-// private half of the request's key. conflict: the machine is in another cluster already.
-Result<void> keep_join_answer(io::Disk& disk, const std::string& root, const JoinAnswer& answer,
-                              const std::string& key);
+// Writes the cluster directory of a node that has joined. `key` is the private key for the request's public key.
+// cluster.json is written last, so its presence implies that all files are there. Fails with conflict if the node
+// already belongs to another cluster.
+Result<void> save_join_response(io::Disk& disk, const std::string& root, const JoinResponse& answer,
+                                const std::string& key);
 
 }  // namespace hansa::pki

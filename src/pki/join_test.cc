@@ -18,7 +18,7 @@ constexpr io::WallTime now{std::chrono::hours(24 * 20'000)};
 
 class JoinTest : public testing::Test {
  protected:
-  std::string token(std::uint64_t generation = 1, io::WallTime expiry = now + join_token_life) const {
+  std::string token(std::uint64_t generation = 1, io::WallTime expiry = now + join_token_lifetime) const {
     return make_join_token(terms.directory.secret, fingerprint, generation, expiry);
   }
   JoinRequest request(std::string with) const {
@@ -39,22 +39,22 @@ class JoinTest : public testing::Test {
   }
 
   const std::string key = make_key().value();
-  const JoinTerms terms{.directory = {.cluster = "c0ffee",
-                                   .secret = "5ec2e7",
-                                   .managed = true,
-                                   .endpoints = {"https://alpha.example:5379"},
-                                   .peers = {"alpha.example:5443"}},
-                        .authority = create_authority(now).value(),
-                        .generation = 1,
-                        .etcd_quota = 4096,
-                        .now = now};
-  const std::string fingerprint = authority_fingerprint(terms.authority.certificate).value();
+  const JoinContext terms{.directory = {.cluster = "c0ffee",
+                                        .secret = "5ec2e7",
+                                        .managed = true,
+                                        .endpoints = {"https://alpha.example:5379"},
+                                        .peers = {"alpha.example:5443"}},
+                          .authority = create_ca(now).value(),
+                          .generation = 1,
+                          .etcd_quota = 4096,
+                          .now = now};
+  const std::string fingerprint = ca_fingerprint(terms.authority.certificate).value();
 };
 
-TEST_F(JoinTest, ATokenIsGoodUntilItExpiresOrIsRevoked) {
+TEST_F(JoinTest, TokenIsValidUntilExpiredOrRevoked) {
   EXPECT_EQ(refusal(token()), "good");
-  EXPECT_EQ(refusal(token(), 1, now + join_token_life - 1s), "good");
-  EXPECT_THAT(refusal(token(), 1, now + join_token_life), HasSubstr("has expired"));
+  EXPECT_EQ(refusal(token(), 1, now + join_token_lifetime - 1s), "good");
+  EXPECT_THAT(refusal(token(), 1, now + join_token_lifetime), HasSubstr("has expired"));
   EXPECT_THAT(refusal(token(), 2), HasSubstr("was revoked"));
 }
 
@@ -67,7 +67,7 @@ TEST_F(JoinTest, AnyChangedCharacterOfATokenRefusesIt) {
   }
   EXPECT_NE(refusal(good.substr(0, good.size() - 1)), "good");
   EXPECT_NE(refusal(""), "good");
-  EXPECT_THAT(refusal(make_join_token("other", fingerprint, 1, now + 1h)), HasSubstr("not of this cluster"));
+  EXPECT_THAT(refusal(make_join_token("other", fingerprint, 1, now + 1h)), HasSubstr("belongs to another cluster"));
 }
 
 TEST_F(JoinTest, AJoinUrlCarriesAddressTokenAndFingerprint) {
@@ -78,7 +78,7 @@ TEST_F(JoinTest, AJoinUrlCarriesAddressTokenAndFingerprint) {
   EXPECT_EQ(url->token, token());
 }
 
-TEST_F(JoinTest, AnExpiryBeyondTheEndsOfTheClockStaysOnItsSideOfNow) {
+TEST_F(JoinTest, OutOfRangeExpiryIsClamped) {
   const auto expiry = [this](const std::string& seconds) {
     return parse_join_url("hansa://a:1/#1." + seconds + "." + fingerprint + "." + fingerprint).value().expiry;
   };
@@ -86,7 +86,7 @@ TEST_F(JoinTest, AnExpiryBeyondTheEndsOfTheClockStaysOnItsSideOfNow) {
   EXPECT_LT(expiry("-9999999999"), now);
 }
 
-TEST_F(JoinTest, AnythingElseIsNoJoinUrl) {
+TEST_F(JoinTest, RejectsMalformedJoinUrls) {
   const std::string good = token();
   for (const std::string& url :
        {std::string(), "http://a:1/#" + good, std::string("hansa://a:1/"), "hansa://a/#" + good, "hansa://:1/#" + good,
@@ -98,22 +98,22 @@ TEST_F(JoinTest, AnythingElseIsNoJoinUrl) {
   }
 }
 
-TEST_F(JoinTest, MessagesComeBackAsTheyWereSent) {
+TEST_F(JoinTest, MessagesRoundTrip) {
   const auto sent = request(token());
   const auto got = decode_join_request(encode(sent)).value();
   EXPECT_EQ(encode(got), encode(sent));
   EXPECT_EQ(got.etcd_peer_port, 5380);
-  const auto answer = answer_join(terms, sent).value();
-  const auto kept = decode_join_answer(encode(answer)).value();
+  const auto answer = handle_join(terms, sent).value();
+  const auto kept = decode_join_response(encode(answer)).value();
   EXPECT_EQ(encode(kept), encode(answer));
   EXPECT_EQ(kept.directory.secret, "5ec2e7");
   EXPECT_LE(encode(answer).size(), max_join_message);
 }
 
-TEST_F(JoinTest, WhatCannotBeUnderstoodIsSaid) {
+TEST_F(JoinTest, RejectsMalformedMessages) {
   for (const char* text : {"", "[]", "{}", "{\"token\":1}"}) {
     EXPECT_EQ(decode_join_request(text).error().code, ErrorCode::invalid) << text;
-    EXPECT_EQ(decode_join_answer(text).error().code, ErrorCode::invalid) << text;
+    EXPECT_EQ(decode_join_response(text).error().code, ErrorCode::invalid) << text;
   }
   EXPECT_FALSE(decode_join_request(std::string(max_join_message + 1, ' ')));
   std::string changed = encode(request(token()));
@@ -121,21 +121,21 @@ TEST_F(JoinTest, WhatCannotBeUnderstoodIsSaid) {
   EXPECT_FALSE(decode_join_request(changed));
 }
 
-TEST_F(JoinTest, AMemberLetsInWhoeverHasAGoodTokenOnly) {
-  const auto answer = answer_join(terms, request(token()));
+TEST_F(JoinTest, JoinRequiresValidTokenAndNodeId) {
+  const auto answer = handle_join(terms, request(token()));
   ASSERT_TRUE(answer) << describe(answer.error());
   EXPECT_THAT(inspect_certificate(answer->certificate)->names, testing::ElementsAre("b2.node.hansa", "beta.example"));
-  EXPECT_EQ(answer_join(terms, request(token(0))).error().code, ErrorCode::denied);
+  EXPECT_EQ(handle_join(terms, request(token(0))).error().code, ErrorCode::denied);
   auto odd = request(token());
   odd.node = "b2.node.hansa,DNS:x";
-  EXPECT_EQ(answer_join(terms, odd).error().code, ErrorCode::invalid);
+  EXPECT_EQ(handle_join(terms, odd).error().code, ErrorCode::invalid);
 }
 
-TEST_F(JoinTest, AJoinedMachineKeepsWhatItGot) {
+TEST_F(JoinTest, JoinResponseIsPersisted) {
   sim::RealHarness harness;
-  const auto answer = answer_join(terms, request(token())).value();
+  const auto answer = handle_join(terms, request(token())).value();
   EXPECT_FALSE(read_cluster_directory(harness.disk(), harness.directory()).value());
-  ASSERT_TRUE(keep_join_answer(harness.disk(), harness.directory(), answer, key));
+  ASSERT_TRUE(save_join_response(harness.disk(), harness.directory(), answer, key));
   const auto directory = read_cluster_directory(harness.disk(), harness.directory()).value();
   ASSERT_TRUE(directory);
   EXPECT_EQ(directory->cluster, "c0ffee");
@@ -149,10 +149,10 @@ TEST_F(JoinTest, AJoinedMachineKeepsWhatItGot) {
   }
   auto other = answer;
   other.directory.cluster = "another";
-  EXPECT_EQ(keep_join_answer(harness.disk(), harness.directory(), other, key).error().code, ErrorCode::conflict);
+  EXPECT_EQ(save_join_response(harness.disk(), harness.directory(), other, key).error().code, ErrorCode::conflict);
 }
 
-TEST_F(JoinTest, ABrokenClusterDirectoryIsSaidAndNeverTakenForNone) {
+TEST_F(JoinTest, MalformedClusterFileIsCorruptNotAbsent) {
   sim::RealHarness harness;
   ASSERT_TRUE(write_cluster_directory(harness.disk(), harness.directory(), terms.directory));
   for (const char* text : {"", "{}", "{\"format\":2}", "{\"format\":1,\"cluster\":\"a\"}"}) {

@@ -20,7 +20,7 @@ struct Parts {
 };
 
 template <class T>
-bool take_number(std::string_view text, T& out) {
+bool parse_number(std::string_view text, T& out) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
   return error == std::errc{} && end == text.data() + text.size() && !text.empty();
 }
@@ -29,18 +29,19 @@ bool is_digest(std::string_view text) {
   return text.size() == digest_digits && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-std::string_view cut(std::string_view& text) {
+std::string_view next_field(std::string_view& text) {
   const auto dot = text.find('.');
   const std::string_view out = text.substr(0, dot);
   text = dot == std::string_view::npos ? std::string_view{} : text.substr(dot + 1);
   return out;
 }
 
-std::optional<Parts> take_apart(std::string_view token) {
+std::optional<Parts> split_token(std::string_view token) {
   Parts out;
   if (token.size() > max_join_url) return std::nullopt;
-  if (!take_number(cut(token), out.generation) || !take_number(cut(token), out.expiry)) return std::nullopt;
-  out.fingerprint = cut(token);
+  if (!parse_number(next_field(token), out.generation) || !parse_number(next_field(token), out.expiry))
+    return std::nullopt;
+  out.fingerprint = next_field(token);
   out.mac = token;
   if (!is_digest(out.fingerprint) || !is_digest(out.mac)) return std::nullopt;
   return out;
@@ -54,16 +55,16 @@ std::string mac_of(std::string_view secret, const std::string& text) {
   return crypto::hmac_sha256_hex(secret, "hansa join token\n" + text);
 }
 
-Error refused(const std::string& why) {
+Error token_denied(const std::string& problem) {
   return make_error(ErrorCode::denied,
-                    "the join token " + why + "; `hansa cluster token` on a member prints one that is good");
+                    "the join token " + problem + "; run `hansa cluster token` on a member to get a valid one");
 }
 
 std::int64_t seconds(io::WallTime time) {
   return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
 }
 
-// A wall time ends in the year 2262; a token may say anything.
+// Clamps the value, because WallTime ends in the year 2262 and a token can contain any number.
 io::WallTime nearest_time(std::int64_t since_1970) {
   return io::WallTime(std::chrono::seconds(std::clamp<std::int64_t>(since_1970, 0, seconds(io::WallTime::max()))));
 }
@@ -81,29 +82,28 @@ std::string join_url(std::string_view address, std::string_view token) {
 }
 
 Result<JoinUrl> parse_join_url(std::string_view url) {
-  const auto bad = [](const std::string& why) {
+  const auto bad = [](const std::string& problem) {
     return make_error(ErrorCode::invalid, Subject::config,
-                      "this is no join URL (" + why +
-                          "); it looks like hansa://HOST:PORT/#TOKEN, and "
-                          "`hansa cluster token` on a member prints it");
+                      "invalid join URL (" + problem +
+                          "); expected hansa://HOST:PORT/#TOKEN, as printed by `hansa cluster token` on a member");
   };
   if (url.size() > max_join_url) return bad("it is too long");
   if (!url.starts_with(scheme)) return bad("it does not begin with hansa://");
   url.remove_prefix(scheme.size());
-  const auto mark = url.find('#');
-  if (mark == std::string_view::npos) return bad("it has no #TOKEN; quote it in a shell");
-  std::string_view address = url.substr(0, mark);
+  const auto hash_sign = url.find('#');
+  if (hash_sign == std::string_view::npos) return bad("it has no #TOKEN; quote it in a shell");
+  std::string_view address = url.substr(0, hash_sign);
   if (address.ends_with('/')) address.remove_suffix(1);
   const auto colon = address.rfind(':');
   unsigned port = 0;
   constexpr unsigned max_port = 65'535;
-  if (colon == std::string_view::npos || colon == 0 || !take_number(address.substr(colon + 1), port) || port == 0 ||
+  if (colon == std::string_view::npos || colon == 0 || !parse_number(address.substr(colon + 1), port) || port == 0 ||
       port > max_port || address.find_first_of("/@? ") != std::string_view::npos) {
     return bad("it has no HOST:PORT");
   }
-  const std::string_view token = url.substr(mark + 1);
-  const auto parts = take_apart(token);
-  if (!parts) return bad("its token is cut off or changed");
+  const std::string_view token = url.substr(hash_sign + 1);
+  const auto parts = split_token(token);
+  if (!parts) return bad("its token is truncated or modified");
   return JoinUrl{.address = std::string(address),
                  .fingerprint = std::string(parts->fingerprint),
                  .token = std::string(token),
@@ -112,13 +112,14 @@ Result<JoinUrl> parse_join_url(std::string_view url) {
 
 Result<void> check_join_token(std::string_view token, std::string_view secret, std::string_view fingerprint,
                               std::uint64_t generation, io::WallTime now) {
-  const auto parts = take_apart(token);
-  if (!parts) return refused("is cut off or changed");
+  const auto parts = split_token(token);
+  if (!parts) return token_denied("is truncated or modified");
   const std::string expected = mac_of(secret, signed_part(parts->generation, parts->expiry, parts->fingerprint));
-  if (!crypto::equal_in_constant_time(expected, parts->mac)) return refused("is not of this cluster, or was changed");
-  if (parts->fingerprint != fingerprint) return refused("is of an authority that this cluster no longer has");
-  if (parts->generation != generation) return refused("was revoked");
-  if (seconds(now) >= parts->expiry) return refused("has expired");
+  if (!crypto::equal_in_constant_time(expected, parts->mac))
+    return token_denied("belongs to another cluster or was modified");
+  if (parts->fingerprint != fingerprint) return token_denied("is for a CA that this cluster no longer uses");
+  if (parts->generation != generation) return token_denied("was revoked");
+  if (seconds(now) >= parts->expiry) return token_denied("has expired");
   return {};
 }
 

@@ -1,10 +1,11 @@
-// Join URLs: hansa://HOST:PEERPORT/#<token>, printed by a member and given to `hansa serve --join`. The token says by
-// its fingerprint which authority the member must show, and until when it lets a machine in; a MAC under the cluster's
-// secret keeps it from being made up. Raising the cluster's token generation voids all that were made before.
+// Join URLs have the form hansa://HOST:PEERPORT/#<token>. A member prints one, and the operator passes it to `hansa
+// serve --join`. The token is:
 //
-//   <generation>.<expiry, seconds since 1970>.<sha256 of the authority>.<MAC>
+//   <generation>.<expiry in Unix seconds>.<SHA-256 of the CA>.<MAC>
 //
-// Expiry reads the wall clock: tokens are an exception to P10.
+// The fingerprint lets the new node authenticate the member. The MAC, keyed with the cluster secret, prevents forgery.
+// Incrementing the cluster's token generation revokes all earlier tokens. Expiry depends on the wall clock, an
+// exception to P10.
 #pragma once
 
 #include <cstdint>
@@ -16,26 +17,26 @@
 
 namespace hansa::pki {
 
-inline constexpr io::Duration join_token_life = std::chrono::hours(24);
-inline constexpr std::size_t max_join_url = 1024;  // bytes
+inline constexpr io::Duration join_token_lifetime = std::chrono::hours(24);
+inline constexpr std::size_t max_join_url = 1024;  // In bytes.
 
 struct JoinUrl {
-  std::string address;      // "host:port" of a member's peer listener
-  std::string fingerprint;  // of the cluster's authority, 64 hexadecimal digits
+  std::string address;      // The "host:port" of a member's peer listener.
+  std::string fingerprint;  // The CA's SHA-256 as 64 hexadecimal digits.
   std::string token;
-  io::WallTime expiry;  // as it says
+  io::WallTime expiry;  // As stated in the token, unverified.
 };
 
-// `secret` and `fingerprint` as in the cluster directory; REQUIRES: they are not empty.
+// Creates a token from the cluster secret and the CA fingerprint. REQUIRES: neither is empty.
 std::string make_join_token(std::string_view secret, std::string_view fingerprint, std::uint64_t generation,
                             io::WallTime expiry);
 std::string join_url(std::string_view address, std::string_view token);
 
-// invalid(config): it is no join URL, with what it should look like. Proves nothing about the token.
+// Parses a join URL without verifying its token. Fails with invalid(config) if it is malformed.
 Result<JoinUrl> parse_join_url(std::string_view url);
 
-// denied: made up, for another cluster, of an older generation, or expired; the message says which, but for what
-// cannot be told apart.
+// Verifies a token. Fails with denied if it is malformed, revoked, expired, forged or from another cluster. The message
+// gives the reason, but cannot distinguish the last two.
 Result<void> check_join_token(std::string_view token, std::string_view secret, std::string_view fingerprint,
                               std::uint64_t generation, io::WallTime now);
 

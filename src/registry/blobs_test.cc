@@ -1,4 +1,4 @@
-// Blobs that are there: pulls, mounts, deletes and rights, on a whole node.
+// Tests blob pulls, mounts, deletions and permissions on a complete single node.
 #include "node/testing/fixture.h"
 
 namespace hansa::node::testing {
@@ -31,33 +31,33 @@ TEST_F(BlobsTest, BlobBelongsToItsRepositoryOnly) {
   EXPECT_TRUE(fails_with(get(fixture.bob(), "no/such", digest("text")), ErrorCode::not_found, Subject::repository));
 }
 
-TEST_F(BlobsTest, MediaTypeIsTheOneAManifestNames) {
+TEST_F(BlobsTest, MediaTypeComesFromReferencingManifest) {
   const std::string body = fixture.push_image("team/app", "v1", {"layer"});
   fixture.push_blob("team/app", "loose");
   EXPECT_EQ(head(fixture.bob(), "team/app", digest("layer"))->media_type, layer_type);
   EXPECT_EQ(head(fixture.bob(), "team/app", digest("loose"))->media_type, oci::media_type::octet_stream);
-  // A manifest is served as a blob too.
+  // A manifest is also served as a blob.
   const auto as_blob = get(fixture.bob(), "team/app", digest(body));
   ASSERT_TRUE(as_blob) << describe(as_blob.error());
   EXPECT_EQ(as_blob->head.media_type, oci::media_type::image_manifest);
   EXPECT_EQ(fixture.pull_blob("team/app", digest(body)), body);
 }
 
-TEST_F(BlobsTest, RightsAreAskedBeforeAnythingElse) {
+TEST_F(BlobsTest, PermissionsAreCheckedFirst) {
   fixture.push_blob("team/app", "text");
   fixture.rights->hidden.insert(name("team/app"));
   EXPECT_TRUE(fails_with(get(fixture.bob(), "team/app", digest("text")), ErrorCode::denied));
-  EXPECT_TRUE(fails_with(head(fixture.nobody(), "team/app", digest("text")), ErrorCode::unauthenticated));
+  EXPECT_TRUE(fails_with(head(fixture.anonymous(), "team/app", digest("text")), ErrorCode::unauthenticated));
   EXPECT_TRUE(fails_with(erase(fixture.bob(), "team/app", digest("text")), ErrorCode::denied));
   EXPECT_TRUE(fails_with(mount(fixture.bob(), "team/other", digest("text")), ErrorCode::denied));
   EXPECT_EQ(fixture.pull_blob("team/app", digest("text")), "text");
 }
 
-TEST_F(BlobsTest, MountNamesTheBlobInAnotherRepository) {
+TEST_F(BlobsTest, MountLinksBlobToAnotherRepository) {
   fixture.push_blob("team/app", "text");
   EXPECT_EQ(mount(fixture.alice(), "team/copy", digest("text"), name("team/app")), true);
   EXPECT_EQ(fixture.pull_blob("team/copy", digest("text")), "text");
-  // It stays there when the source lets go.
+  // The mounted blob survives its deletion from the source.
   ASSERT_TRUE(erase(fixture.alice(), "team/app", digest("text")));
   EXPECT_EQ(fixture.pull_blob("team/copy", digest("text")), "text");
 }
@@ -74,7 +74,7 @@ TEST_F(BlobsTest, MountFindsASourceThatTheCallerMayRead) {
   EXPECT_EQ(fixture.pull_blob("dave/app", digest("text")), "text");
 }
 
-TEST_F(BlobsTest, MountOfWhatIsNotThereOpensASessionInstead) {
+TEST_F(BlobsTest, MountOfMissingBlobReturnsFalse) {
   fixture.push_blob("team/app", "text");
   EXPECT_EQ(mount(fixture.alice(), "team/copy", digest("other")), false);
   EXPECT_EQ(mount(fixture.alice(), "team/copy", digest("text"), name("team/empty")), false);
@@ -94,7 +94,7 @@ TEST_F(BlobsTest, DeleteIsFinalUntilTheNextPush) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("text")), "text");
 }
 
-TEST_F(BlobsTest, BlobThatAManifestNeedsIsNotDeleted) {
+TEST_F(BlobsTest, ReferencedBlobCannotBeDeleted) {
   const std::string body = fixture.push_image("team/app", "v1", {"layer"});
   EXPECT_TRUE(fails_with(erase(fixture.alice(), "team/app", digest("layer")), ErrorCode::referenced, Subject::blob));
   EXPECT_TRUE(fails_with(erase(fixture.alice(), "team/app", digest(body)), ErrorCode::referenced, Subject::blob));
@@ -102,8 +102,8 @@ TEST_F(BlobsTest, BlobThatAManifestNeedsIsNotDeleted) {
   EXPECT_TRUE(erase(fixture.alice(), "team/app", digest("layer")));
 }
 
-// An ordinary client asks with HEAD, or mounts, before it uploads; a 200 would leave the image broken for ever.
-TEST_F(BlobsTest, APusherIsToldToUploadWhatIsLostAndAPullerIsNot) {
+// Clients try HEAD or a mount before they upload. A success would leave the image broken permanently.
+TEST_F(BlobsTest, LostBlobIsNotFoundForPushersOnly) {
   fixture.push_image("team/app", "v1", {"layer"});
   fixture.stop();
   const std::string hex = digest("layer").hex();
@@ -118,7 +118,7 @@ TEST_F(BlobsTest, APusherIsToldToUploadWhatIsLostAndAPullerIsNot) {
   EXPECT_EQ(fixture.pull_blob("team/new", digest("layer")), "layer");
 }
 
-// Bytes that cannot be had now are no reason to say that the blob does not exist.
+// Removes the blob's file but leaves its metadata.
 void lose_file(Fixture& fixture, const std::string& content) {
   fixture.stop();
   const std::string hex = digest(content).hex();
@@ -126,7 +126,7 @@ void lose_file(Fixture& fixture, const std::string& content) {
   fixture.start();
 }
 
-TEST_F(BlobsTest, MissingFileIsUnavailableAndAPushHealsIt) {
+TEST_F(BlobsTest, MissingFileIsUnavailableUntilPushedAgain) {
   fixture.push_image("team/app", "v1", {"layer"});
   lose_file(fixture, "layer");
   EXPECT_TRUE(fails_with(get(fixture.alice(), "team/app", digest("layer")), ErrorCode::unavailable, Subject::blob));
@@ -134,16 +134,18 @@ TEST_F(BlobsTest, MissingFileIsUnavailableAndAPushHealsIt) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("layer")), "layer");
 }
 
-// The push that was to heal it lost its session, as after a failed fsync, and its client sends the PUT again.
-TEST_F(BlobsTest, ALinkWithoutBytesDoesNotAnswerForAnUploadThatIsGone) {
+// The push that should have restored the blob lost its session, as after a failed fsync, and the client repeats the
+// PUT.
+TEST_F(BlobsTest, RepeatedPutFailsIfLinkedBlobHasNoData) {
   const auto repository = name("team/app");
   fixture.push_image("team/app", "v1", {"layer"});
   lose_file(fixture, "layer");
-  const auto session = fixture.run(fixture.registry().begin_upload(fixture.alice(), repository, oci::Algorithm::sha256))->session;
+  const auto session =
+      fixture.run(fixture.registry().begin_upload(fixture.alice(), repository, oci::Algorithm::sha256))->session;
   ASSERT_TRUE(fixture.run(fixture.registry().cancel_upload(fixture.alice(), repository, session)));
   io::MemorySource body(as_bytes(std::string_view("layer")));
-  const auto again =
-      fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, body, digest("layer")));
+  const auto again = fixture.run(
+      fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, body, digest("layer")));
   EXPECT_TRUE(fails_with(again, ErrorCode::unavailable, Subject::blob));
 }
 

@@ -2,9 +2,9 @@
 
 namespace hansa::registry {
 
-std::size_t BodyCache::weight_of(const std::string& body) {
-  constexpr std::size_t of_an_entry = 256;  // list, index and digest
-  return body.capacity() + of_an_entry;
+std::size_t BodyCache::memory_usage(const std::string& body) {
+  constexpr std::size_t entry_overhead = 256;  // The list node, the index entry and the digest.
+  return body.capacity() + entry_overhead;
 }
 
 std::shared_ptr<const std::string> BodyCache::find(const oci::Digest& digest) {
@@ -17,54 +17,54 @@ std::shared_ptr<const std::string> BodyCache::find(const oci::Digest& digest) {
 
 void BodyCache::insert(const oci::Digest& digest, std::shared_ptr<const std::string> body) {
   const MutexLock guard(mutex_);
-  if (index_.contains(digest) || weight_of(*body) > max_bytes_) return;
-  bytes_ += weight_of(*body);
+  if (index_.contains(digest) || memory_usage(*body) > max_bytes_) return;
+  bytes_ += memory_usage(*body);
   newest_first_.push_front({.digest = digest, .body = std::move(body)});
   index_.emplace(digest, newest_first_.begin());
   while (bytes_ > max_bytes_) {
     const Entry& oldest = newest_first_.back();
-    bytes_ -= weight_of(*oldest.body);
+    bytes_ -= memory_usage(*oldest.body);
     index_.erase(oldest.digest);
     newest_first_.pop_back();
   }
 }
 
-bool BodyCache::Loans::take(const std::string& client, std::size_t size, std::size_t most) {
+bool BodyCache::Accounting::take(const std::string& client, std::size_t size, std::size_t limit) {
   const MutexLock guard(mutex);
-  if (bytes + size > most || !of_clients.take(client, size)) return false;
+  if (bytes + size > limit || !per_client.take(client, size)) return false;
   bytes += size;
   return true;
 }
 
-void BodyCache::Loans::give_back(const std::string& client, std::size_t size) {
+void BodyCache::Accounting::give_back(const std::string& client, std::size_t size) {
   const MutexLock guard(mutex);
   bytes -= size;
-  of_clients.give_back(client, size);
+  per_client.release(client, size);
 }
 
-Result<std::shared_ptr<std::string>> BodyCache::make(std::size_t size, std::string client) {
-  class Lent {
+Result<std::shared_ptr<std::string>> BodyCache::allocate(std::size_t size, std::string client) {
+  class ChargedBody {
    public:
-    Lent(std::shared_ptr<Loans> loans, std::string client, std::size_t bytes)
-        : text(bytes, '\0'), loans_(std::move(loans)), client_(std::move(client)), bytes_(bytes) {}
-    ~Lent() { loans_->give_back(client_, bytes_); }
-    Lent(const Lent&) = delete;
-    Lent& operator=(const Lent&) = delete;
+    ChargedBody(std::shared_ptr<Accounting> accounting, std::string client, std::size_t bytes)
+        : text(bytes, '\0'), accounting_(std::move(accounting)), client_(std::move(client)), bytes_(bytes) {}
+    ~ChargedBody() { accounting_->give_back(client_, bytes_); }
+    ChargedBody(const ChargedBody&) = delete;
+    ChargedBody& operator=(const ChargedBody&) = delete;
     std::string text;
 
    private:
-    std::shared_ptr<Loans> loans_;
+    std::shared_ptr<Accounting> accounting_;
     std::string client_;
     std::size_t bytes_;
   };
-  if (size <= small_body) client.clear();  // these have room of their own
-  const std::size_t most = max_bytes_ + (size <= small_body ? 2 : 1) * max_lent_bodies;
-  if (!loans_->take(client, size, most)) {
+  if (size <= small_body) client.clear();  // Small bodies are exempt from the per-client quota.
+  const std::size_t limit = max_bytes_ + (size <= small_body ? 2 : 1) * max_bytes_in_use;
+  if (!accounting_->take(client, size, limit)) {
     return make_error(ErrorCode::too_many, Subject::request,
-                      "the manifests that are being sent take as much memory as they may; try again in a moment");
+                      "too much memory is in use for manifests that are being sent; try again in a moment");
   }
-  auto lent = std::make_shared<Lent>(loans_, std::move(client), size);
-  return std::shared_ptr<std::string>(lent, &lent->text);
+  auto charged = std::make_shared<ChargedBody>(accounting_, std::move(client), size);
+  return std::shared_ptr<std::string>(charged, &charged->text);
 }
 
 }  // namespace hansa::registry

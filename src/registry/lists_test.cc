@@ -1,4 +1,4 @@
-// Lists: tags, repositories, referrers, their pages and rights, on a whole node.
+// Tests the listing of tags, repositories and referrers, with pagination and permissions, on a complete single node.
 #include "node/testing/fixture.h"
 
 namespace hansa::node::testing {
@@ -19,13 +19,13 @@ class ListsTest : public ::testing::Test {
     return fixture.run(
         fixture.registry().list_referrers(fixture.bob(), name("team/app"), subject, std::move(types), std::move(page)));
   }
-  // An artifact of this type that refers to `subject`.
+  // Pushes an artifact of the given type that refers to `subject`.
   oci::Digest attach(const std::string& subject, const std::string& type, const std::string& note) {
     const std::string more = R"(,"artifactType":")" + type + R"(","annotations":{"note":")" + note +
                              R"("},"subject":)" + descriptor(oci::media_type::image_manifest, subject);
     return digest(fixture.push_image("team/app", "", {}, more));
   }
-  // Follows the pages of a subject's referrers to their end. How many of them were on each?
+  // Reads all pages of a subject's referrers and returns the size of each page.
   std::vector<std::size_t> referrers_by_page(const oci::Digest& subject) {
     std::vector<std::size_t> counts;
     std::set<oci::Digest> seen;
@@ -44,13 +44,13 @@ class ListsTest : public ::testing::Test {
   Fixture fixture;
 };
 
-TEST_F(ListsTest, TagsComeInByteOrderPageByPage) {
+TEST_F(ListsTest, TagsArePaginatedInByteOrder) {
   for (const auto* tag : {"b", "a", "B", "a1", "_x"}) fixture.push_image("team/app", tag, {"layer"});
   EXPECT_EQ(tags("team/app")->names, (Names{"B", "_x", "a", "a1", "b"}));
   const auto first = tags("team/app", {.limit = 2, .after = ""});
   EXPECT_EQ(first->names, (Names{"B", "_x"}));
   EXPECT_TRUE(first->more);
-  // The mark need not exist.
+  // The `after` tag need not exist.
   const auto rest = tags("team/app", {.limit = 5, .after = "a0"});
   EXPECT_EQ(rest->names, (Names{"a1", "b"}));
   EXPECT_FALSE(rest->more);
@@ -63,7 +63,7 @@ TEST_F(ListsTest, TagsOfUntaggedAndUnknownRepositories) {
   EXPECT_TRUE(fails_with(tags("no/such"), ErrorCode::not_found, Subject::repository));
 }
 
-TEST_F(ListsTest, DeletedTagsAreGone) {
+TEST_F(ListsTest, DeletedTagsAreNotListed) {
   const std::string body = fixture.push_image("team/app", "v1", {"layer"});
   fixture.push_image("team/app", "v2", {"layer"});
   fixture.push_image("team/app", "v3", {"other"});
@@ -71,8 +71,7 @@ TEST_F(ListsTest, DeletedTagsAreGone) {
   EXPECT_EQ(tags("team/app")->names, (Names{"v3"}));
 }
 
-// Pages are kept until their repository changes.
-TEST_F(ListsTest, APageShowsEachChangeAtOnce) {
+TEST_F(ListsTest, CachedPageReflectsChangesImmediately) {
   const registry::Page page{.limit = 3, .after = "a"};
   for (const auto* tag : {"a", "b", "c"}) fixture.push_image("team/app", tag, {"layer"});
   for (int i = 0; i < 2; ++i) EXPECT_EQ(tags("team/app", page)->names, (Names{"b", "c"}));
@@ -82,7 +81,8 @@ TEST_F(ListsTest, APageShowsEachChangeAtOnce) {
   ASSERT_TRUE(fixture.remove("team/app", "b"));
   for (int i = 0; i < 2; ++i) EXPECT_EQ(tags("team/app", page)->names, (Names{"c", "d"}));
   fixture.rights->hidden.insert(name("team/app"));
-  EXPECT_TRUE(fails_with(tags("team/app", page), ErrorCode::denied)) << "kept for those only who may read it";
+  EXPECT_TRUE(fails_with(tags("team/app", page), ErrorCode::denied))
+      << "a cached page still requires the read permission";
 }
 
 TEST_F(ListsTest, RepositoriesShowWhatTheCallerMayRead) {
@@ -90,13 +90,13 @@ TEST_F(ListsTest, RepositoriesShowWhatTheCallerMayRead) {
   fixture.rights->hidden.insert(name("hidden/x"));
   EXPECT_EQ(repositories(fixture.bob())->names, (Names{"a/three", "a/two", "b/one"}));
   EXPECT_EQ(repositories(fixture.alice())->names, (Names{"a/three", "a/two", "b/one", "hidden/x"}));
-  EXPECT_TRUE(repositories(fixture.nobody())->names.empty());
+  EXPECT_TRUE(repositories(fixture.anonymous())->names.empty());
   const auto page = repositories(fixture.bob(), {.limit = 2, .after = "a/three"});
   EXPECT_EQ(page->names, (Names{"a/two", "b/one"}));
-  EXPECT_FALSE(page->more);  // what is hidden is not hinted at
+  EXPECT_FALSE(page->more);  // `more` must not reveal hidden repositories.
 }
 
-// Puts a record past the use cases: so many repositories take long otherwise.
+// Writes link records directly, because pushing to this many repositories would be slow.
 catalog::Planner many_repositories(int first, int count) {
   return [first, count](const catalog::Planning& p) -> Result<catalog::Plan> {
     catalog::LinkRecord record;
@@ -111,16 +111,18 @@ catalog::Planner many_repositories(int first, int count) {
   };
 }
 
-TEST_F(ListsTest, WhoMayReadTwoOfManyRepositoriesGetsThemAndHoldsUpNobody) {
+TEST_F(ListsTest, LongRepositoryScanYieldsToOtherTasks) {
   for (int first = 1000; first < 6000; first += 100) {
     ASSERT_TRUE(fixture.run(fixture.node->catalog().submit(many_repositories(first, 100))));
   }
   for (int i = 1001; i < 5999; ++i) fixture.rights->hidden.insert(name("r" + std::to_string(i)));
   std::optional<Result<registry::NameList>> all;
-  int turns = 0;  // of others, while the list is made
+  int turns = 0;  // Counts how often another task runs during the scan.
   {
     io::TaskScope scope(fixture.executor);
-    const auto list = [&]() -> io::Task<void> { all = co_await fixture.registry().list_repositories(fixture.bob(), {}); };
+    const auto list = [&]() -> io::Task<void> {
+      all = co_await fixture.registry().list_repositories(fixture.bob(), {});
+    };
     const auto other = [&]() -> io::Task<void> {
       for (; !all; ++turns) co_await io::yield();
     };
@@ -130,7 +132,7 @@ TEST_F(ListsTest, WhoMayReadTwoOfManyRepositoriesGetsThemAndHoldsUpNobody) {
   }
   EXPECT_EQ((*all)->names, (Names{"r1000", "r5999"}));
   EXPECT_GE(turns, 3);
-  // Whether there is more is known though it lies far behind.
+  // `more` is correct even if the next readable repository is far away.
   const auto first = repositories(fixture.bob(), {.limit = 1, .after = ""});
   EXPECT_EQ(first->names, Names{"r1000"});
   EXPECT_TRUE(first->more);
@@ -147,7 +149,7 @@ TEST_F(ListsTest, EmptiedRepositoryIsNotListed) {
   EXPECT_TRUE(fails_with(tags("team/app"), ErrorCode::not_found, Subject::repository));
 }
 
-TEST_F(ListsTest, ReferrersOfASubject) {
+TEST_F(ListsTest, ListsAndFiltersReferrers) {
   const std::string subject = fixture.push_image("team/app", "v1", {"layer"});
   const auto signature = attach(subject, "application/vnd.test.signature", "signed");
   const auto sbom = attach(subject, "application/vnd.test.sbom", "parts");
@@ -169,22 +171,22 @@ TEST_F(ListsTest, ReferrersOfASubject) {
   EXPECT_EQ(referrers(digest(subject))->referrers.size(), 1U);
 }
 
-TEST_F(ListsTest, ReferrersOfNothingAreNone) {
+TEST_F(ListsTest, UnknownSubjectHasNoReferrers) {
   EXPECT_TRUE(referrers(digest("never pushed"))->referrers.empty());
-  // A referrer may come before its subject.
+  // A referrer may be pushed before its subject.
   attach("later", "application/vnd.test.sbom", "early");
   EXPECT_EQ(referrers(digest("later"))->referrers.size(), 1U);
   EXPECT_TRUE(fails_with(referrers(digest("x"), {}, {.limit = 1, .after = "no digest"}), ErrorCode::invalid));
 }
 
-// A thousand of the largest would be gigabytes.
-TEST_F(ListsTest, APageOfReferrersEndsOnceItsAnnotationsAreLarge) {
+// Without this limit, a page of 1000 referrers could take gigabytes.
+TEST_F(ListsTest, ReferrerPageIsLimitedByAnnotationSize) {
   for (int i = 0; i < 6; ++i) attach("subject", "application/vnd.test.sbom", std::to_string(i) + std::string(MiB, 'n'));
   EXPECT_EQ(referrers_by_page(digest("subject")), (std::vector<std::size_t>{4, 2}));
 }
 
-// Their many references stand in the body only, which is read to see that there are no annotations.
-TEST_F(ListsTest, APageOfReferrersEndsOnceTheBodiesReadForItAreLarge) {
+// These manifests have too many references for their records, so their bodies must be read to obtain the annotations.
+TEST_F(ListsTest, ReferrerPageIsLimitedByBodiesRead) {
   std::string layers;
   for (int i = 0; i < 400; ++i) {
     const std::string far_away = "layer " + std::to_string(i);
@@ -201,8 +203,8 @@ TEST_F(ListsTest, APageOfReferrersEndsOnceTheBodiesReadForItAreLarge) {
   EXPECT_EQ(referrers_by_page(digest("subject")), (std::vector<std::size_t>{4, 2}));
 }
 
-// Annotations that do not fit the record come from the body (H15).
-TEST_F(ListsTest, LargeAnnotationsOfReferrersAreWhole) {
+// Annotations that do not fit in the record are read from the body (H15).
+TEST_F(ListsTest, LargeAnnotationsAreReturnedInFull) {
   const std::string note(40 * KiB, 'n');
   attach("subject", "application/vnd.test.sbom", note);
   const auto list = referrers(digest("subject"));

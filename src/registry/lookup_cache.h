@@ -1,10 +1,12 @@
-// LookupCache: what a lookup in the catalog saw, for those who would see the same. When a crowd pulls one tag, the
-// first reads the catalog and the others take what it saw, as if they had looked at that moment: after their barrier
-// and before their answer, so that reads stay linearizable. A look holds
-//  - for those who passed one barrier together (meta::Fence::round): nothing outlives its round;
-//  - on one node until its repository changes (catalog::Changes).
-// `State` is what was seen of a repository under `Key`: of a manifest or a blob by its reference, of a page of tags by
-// where it begins. `Key` has == and hash_of(key). Thread-safe.
+// LookupCache shares the result of a catalog lookup among requests that would read the same result. When many clients
+// pull one tag, only the first request reads the catalog. Reads stay linearizable, because an entry is reused only
+// - by requests whose barriers completed in the same batch (see meta::BarrierResult), or
+// - on a single node, until the repository changes (see catalog::Changes).
+//
+// An entry maps a repository and a `Key`, such as a reference or the start of a page of tags, to a `State`. `Key` must
+// support == and hash_of(key).
+//
+// Thread safety: all methods may be called concurrently.
 #pragma once
 
 #include <array>
@@ -13,9 +15,9 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "base/mutex.h"
 #include "catalog/query/changes.h"
 #include "oci/name.h"
-#include "base/mutex.h"
 
 namespace hansa::registry {
 
@@ -25,59 +27,59 @@ inline std::size_t hash_of(const oci::Reference& reference) {
                         : std::hash<oci::Digest>{}(std::get<oci::Digest>(reference));
 }
 
-// `places`: by hash, one look in each: only what is hot has to find its place.
-template <class Key, class State, std::size_t places = 1024>
+// The cache is direct-mapped with `capacity` entries. Collisions are acceptable because only popular keys matter.
+template <class Key, class State, std::size_t capacity = 1024>
 class LookupCache {
  public:
-  using Seen = std::shared_ptr<const State>;
-  // `changes` outlives it; null: looks are shared by rounds only.
+  using StatePtr = std::shared_ptr<const State>;
+  // `changes` must outlive the cache. If it is null, results are shared only within a batch of barriers.
   explicit LookupCache(const catalog::Changes* changes) : changes_(changes) {}
 
-  // Null: look yourself.
-  Seen find(const meta::Fence& fence, const oci::RepositoryName& repository, const Key& key) {
-    if (changes_ == nullptr && fence.round == 0) return nullptr;
-    Place& here = place(repository, key);
-    const MutexLock guard(here.mutex);
-    if (here.state == nullptr || here.key != key || here.repository != repository) return nullptr;
-    const bool of_round = fence.round != 0 && here.round == fence.round;
-    if (mutant(Mutant::lookup_outlives_barrier) && fence.round != 0 && here.round + 40 >= fence.round) {
-      return here.state;
+  // Returns the cached state for a request that has passed `barrier`, or null on a miss.
+  StatePtr find(const meta::BarrierResult& barrier, const oci::RepositoryName& repository, const Key& key) {
+    if (changes_ == nullptr && barrier.round == 0) return nullptr;
+    Entry& entry = entry_for(repository, key);
+    const MutexLock guard(entry.mutex);
+    if (entry.state == nullptr || entry.key != key || entry.repository != repository) return nullptr;
+    const bool same_batch = barrier.round != 0 && entry.round == barrier.round;
+    if (mutant(Mutant::lookup_outlives_barrier) && barrier.round != 0 && entry.round + 40 >= barrier.round) {
+      return entry.state;
     }
-    const bool holds = changes_ != nullptr && changes_->unchanged_since(repository.text(), here.revision);
-    return of_round || holds ? here.state : nullptr;
+    const bool unchanged = changes_ != nullptr && changes_->unchanged_since(repository.text(), entry.revision);
+    return same_batch || unchanged ? entry.state : nullptr;
   }
 
-  // From a snapshot of `revision` that was taken behind this fence.
-  void put(const meta::Fence& fence, meta::Revision revision, const oci::RepositoryName& repository, const Key& key,
-           Seen state) {
-    if (changes_ == nullptr && fence.round == 0) return;
-    Place& here = place(repository, key);
-    const MutexLock guard(here.mutex);
-    // Who looked long ago does not push out what was seen since.
-    if (changes_ != nullptr && here.revision > revision) return;
-    here.round = fence.round;
-    here.revision = revision;
-    here.repository = repository;
-    here.key = key;
-    here.state = std::move(state);
+  // Caches a state that was read from a snapshot at `revision`, taken after `barrier`.
+  void put(const meta::BarrierResult& barrier, meta::Revision revision, const oci::RepositoryName& repository,
+           const Key& key, StatePtr state) {
+    if (changes_ == nullptr && barrier.round == 0) return;
+    Entry& entry = entry_for(repository, key);
+    const MutexLock guard(entry.mutex);
+    // A slow request must not replace a newer entry.
+    if (changes_ != nullptr && entry.revision > revision) return;
+    entry.round = barrier.round;
+    entry.revision = revision;
+    entry.repository = repository;
+    entry.key = key;
+    entry.state = std::move(state);
   }
 
  private:
-  struct Place {
+  struct Entry {
     Mutex mutex;
-    std::uint64_t round = 0;
-    meta::Revision revision = 0;
-    oci::RepositoryName repository;
-    Key key;
-    Seen state;
+    std::uint64_t round HANSA_GUARDED_BY(mutex) = 0;
+    meta::Revision revision HANSA_GUARDED_BY(mutex) = 0;
+    oci::RepositoryName repository HANSA_GUARDED_BY(mutex);
+    Key key HANSA_GUARDED_BY(mutex);
+    StatePtr state HANSA_GUARDED_BY(mutex);
   };
 
-  Place& place(const oci::RepositoryName& repository, const Key& key) {
-    return looks_[(std::hash<oci::RepositoryName>{}(repository) ^ hash_of(key)) % places];
+  Entry& entry_for(const oci::RepositoryName& repository, const Key& key) {
+    return entries_[(std::hash<oci::RepositoryName>{}(repository) ^ hash_of(key)) % capacity];
   }
 
   const catalog::Changes* changes_;
-  std::array<Place, places> looks_;
+  std::array<Entry, capacity> entries_;
 };
 
 }  // namespace hansa::registry

@@ -1,4 +1,4 @@
-// Manifests and tags: pushes, pulls, deletes, conditions and rights, on a whole node.
+// Tests manifest and tag pushes, pulls, deletions, preconditions and permissions on a complete single node.
 #include "node/testing/fixture.h"
 
 namespace hansa::node::testing {
@@ -13,7 +13,7 @@ class ManifestsTest : public ::testing::Test {
   Result<registry::ManifestHead> head(std::string_view reference) {
     return fixture.run(fixture.registry().head_manifest(fixture.bob(), name("team/app"), ref(reference)));
   }
-  // The config and these layers are there; the manifest is not pushed yet.
+  // Pushes the config and the layers, and returns the manifest without pushing it.
   std::string prepared(const std::vector<std::string>& layers) {
     fixture.push_blob("team/app", "{}");
     for (const auto& layer : layers) fixture.push_blob("team/app", layer);
@@ -31,12 +31,12 @@ TEST_F(ManifestsTest, PushedManifestIsPulledByTagAndByDigest) {
   EXPECT_EQ(found->digest, digest(body));
   EXPECT_EQ(found->media_type, oci::media_type::image_manifest);
   EXPECT_EQ(found->size, body.size());
-  // From the disk too, not only from memory.
+  // After a restart the body comes from the disk instead of the cache.
   fixture.restart();
   EXPECT_EQ(fixture.pull("team/app", "v1"), body);
 }
 
-TEST_F(ManifestsTest, WhatIsNotThereIsSaidExactly) {
+TEST_F(ManifestsTest, NotFoundDistinguishesManifestFromRepository) {
   fixture.push_image("team/app", "v1", {"layer"});
   EXPECT_TRUE(fails_with(head("v2"), ErrorCode::not_found, Subject::manifest));
   EXPECT_TRUE(fails_with(head(digest("no such").text()), ErrorCode::not_found, Subject::manifest));
@@ -51,14 +51,14 @@ TEST_F(ManifestsTest, TagMovesWithTheNextPush) {
   EXPECT_EQ(fixture.pull("team/app", digest(first).text()), first);
 }
 
-TEST_F(ManifestsTest, DigestThatIsNotTheBodysIsRefused) {
+TEST_F(ManifestsTest, DigestMismatchIsRejected) {
   const std::string body = prepared({"layer"});
   EXPECT_TRUE(fails_with(fixture.put("team/app", digest("other").text(), body), ErrorCode::invalid, Subject::digest));
   EXPECT_TRUE(fixture.put("team/app", digest(body).text(), body));
   EXPECT_TRUE(fixture.put("team/app", oci::Digest::compute(oci::Algorithm::sha512, as_bytes(body)).text(), body));
 }
 
-TEST_F(ManifestsTest, ManifestWithAMissingPartIsRefused) {
+TEST_F(ManifestsTest, MissingReferenceIsRejected) {
   prepared({"here"});
   fixture.push_blob("team/other", "elsewhere");
   const auto refused = fixture.put("team/app", "v1", image("{}", {"here", "elsewhere"}));
@@ -68,14 +68,14 @@ TEST_F(ManifestsTest, ManifestWithAMissingPartIsRefused) {
   const std::string child = image("{}", {"here"});
   const auto orphan = fixture.put("team/app", "v1", index({child}));
   EXPECT_TRUE(fails_with(orphan, ErrorCode::missing_reference, Subject::manifest));
-  // A blob with the child's bytes is no child manifest.
+  // A blob with the same bytes does not count as the child manifest.
   fixture.push_blob("team/app", child);
   EXPECT_TRUE(fails_with(fixture.put("team/app", "v1", index({child})), ErrorCode::missing_reference));
   ASSERT_TRUE(fixture.put("team/app", digest(child).text(), child));
   EXPECT_TRUE(fixture.put("team/app", "v1", index({child})));
 }
 
-TEST_F(ManifestsTest, ForeignLayersNeedNotBeHeld) {
+TEST_F(ManifestsTest, ForeignLayersNeedNotExist) {
   prepared({});
   const std::string body = R"({"schemaVersion":2,"mediaType":")" + std::string(oci::media_type::image_manifest) +
                            R"(","config":)" + descriptor(oci::media_type::image_config, "{}") + R"(,"layers":[)" +
@@ -83,7 +83,7 @@ TEST_F(ManifestsTest, ForeignLayersNeedNotBeHeld) {
   EXPECT_TRUE(fixture.put("team/app", "v1", body));
 }
 
-TEST_F(ManifestsTest, BodyThatIsNoManifestIsRefused) {
+TEST_F(ManifestsTest, InvalidManifestIsRejected) {
   EXPECT_TRUE(fails_with(fixture.put("team/app", "v1", "{"), ErrorCode::invalid, Subject::manifest));
   const auto type = fixture.put("team/app", fixture.manifest("v1", prepared({}), "text/plain"));
   EXPECT_TRUE(fails_with(type, ErrorCode::unsupported, Subject::media_type));
@@ -91,7 +91,7 @@ TEST_F(ManifestsTest, BodyThatIsNoManifestIsRefused) {
   EXPECT_TRUE(fails_with(other, ErrorCode::invalid, Subject::manifest));
 }
 
-TEST_F(ManifestsTest, SubjectIsTold) {
+TEST_F(ManifestsTest, PushReturnsSubject) {
   const std::string base = fixture.push_image("team/app", "v1", {"layer"});
   const std::string body = image("{}", {}, R"(,"subject":)" + descriptor(oci::media_type::image_manifest, base));
   const auto pushed = fixture.put("team/app", digest(body).text(), body);
@@ -114,9 +114,9 @@ TEST_F(ManifestsTest, OnePushMaySetManyTagsAtOnce) {
   EXPECT_EQ(fixture.pull("team/app", "one-more"), "not_found");
 }
 
-// ---- conditions -------------------------------------------------------------------------------------------------
+// ---- Preconditions ----
 
-TEST_F(ManifestsTest, IfMatchPutsOnlyOverWhatTheClientSaw) {
+TEST_F(ManifestsTest, IfMatchRequiresCurrentDigest) {
   const std::string first = fixture.push_image("team/app", "v1", {"one"});
   const std::string second = prepared({"two"});
   auto push = fixture.manifest("v1", second);
@@ -130,7 +130,7 @@ TEST_F(ManifestsTest, IfMatchPutsOnlyOverWhatTheClientSaw) {
   EXPECT_TRUE(fails_with(fixture.put("team/app", push), ErrorCode::precondition));
 }
 
-TEST_F(ManifestsTest, IfNoneMatchPutsOnlyWhatIsNew) {
+TEST_F(ManifestsTest, IfNoneMatchRequiresNewTag) {
   auto push = fixture.manifest("v1", prepared({"one"}));
   push.if_none_match = true;
   EXPECT_TRUE(fixture.put("team/app", push));
@@ -139,9 +139,9 @@ TEST_F(ManifestsTest, IfNoneMatchPutsOnlyWhatIsNew) {
   EXPECT_EQ(fixture.pull("team/app", "v1"), image("{}", {"one"}));
 }
 
-// ---- rights -----------------------------------------------------------------------------------------------------
+// ---- Permissions ----
 
-TEST_F(ManifestsTest, CreateMakesTagsAndUpdateMovesThem) {
+TEST_F(ManifestsTest, NewTagNeedsCreateAndMovedTagNeedsUpdate) {
   const std::string first = fixture.push_image("team/app", "v1", {"one"});
   const std::string second = prepared({"two"});
   fixture.rights->creators.insert("dave");
@@ -156,14 +156,15 @@ TEST_F(ManifestsTest, CreateMakesTagsAndUpdateMovesThem) {
 TEST_F(ManifestsTest, ReadersNeitherPushNorDelete) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   EXPECT_TRUE(fails_with(put_as(fixture.bob(), fixture.manifest("v1", body)), ErrorCode::denied));
-  EXPECT_TRUE(fails_with(put_as(fixture.nobody(), fixture.manifest("v1", body)), ErrorCode::unauthenticated));
-  const auto removed = fixture.run(fixture.registry().delete_manifest(fixture.as("carol"), name("team/app"), ref("v1")));
+  EXPECT_TRUE(fails_with(put_as(fixture.anonymous(), fixture.manifest("v1", body)), ErrorCode::unauthenticated));
+  const auto removed =
+      fixture.run(fixture.registry().delete_manifest(fixture.as("carol"), name("team/app"), ref("v1")));
   EXPECT_TRUE(fails_with(removed, ErrorCode::denied));
-  const auto read = fixture.run(fixture.registry().get_manifest(fixture.nobody(), name("team/app"), ref("v1")));
+  const auto read = fixture.run(fixture.registry().get_manifest(fixture.anonymous(), name("team/app"), ref("v1")));
   EXPECT_TRUE(fails_with(read, ErrorCode::unauthenticated));
 }
 
-// ---- deletes ----------------------------------------------------------------------------------------------------
+// ---- Deletion ----
 
 TEST_F(ManifestsTest, DeleteOfATagLeavesTheManifest) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
@@ -173,7 +174,7 @@ TEST_F(ManifestsTest, DeleteOfATagLeavesTheManifest) {
   EXPECT_TRUE(fails_with(fixture.remove("team/app", "v1"), ErrorCode::not_found, Subject::manifest));
 }
 
-TEST_F(ManifestsTest, DeleteByDigestTakesAllTagsAndIsFinal) {
+TEST_F(ManifestsTest, DeleteByDigestRemovesAllTagsPermanently) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   fixture.push_image("team/app", "v2", {"one"});
   const std::string other = fixture.push_image("team/app", "v3", {"two"});
@@ -185,7 +186,7 @@ TEST_F(ManifestsTest, DeleteByDigestTakesAllTagsAndIsFinal) {
   fixture.crash();
   fixture.start();
   EXPECT_EQ(fixture.pull("team/app", "v2"), "not_found");
-  // The old tags do not come back with the digest.
+  // Pushing the manifest again does not restore its old tags.
   ASSERT_TRUE(fixture.put("team/app", "v9", body));
   EXPECT_EQ(fixture.pull("team/app", "v9"), body);
   EXPECT_EQ(fixture.pull("team/app", "v1"), "not_found");
@@ -200,7 +201,7 @@ TEST_F(ManifestsTest, ChildOfAnIndexIsNotDeleted) {
   EXPECT_TRUE(fixture.remove("team/app", digest(child).text()));
 }
 
-// A client that deletes and pushes the same image again sends no blobs: what the deleted one held is still there.
+// A client that deletes an image and pushes it again sends no blobs, so the blobs must still exist.
 TEST_F(ManifestsTest, DeletedImageCanBePushedAgainWithoutItsBlobs) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   fixture.ticks(12);
@@ -210,7 +211,7 @@ TEST_F(ManifestsTest, DeletedImageCanBePushedAgainWithoutItsBlobs) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("one")), "one");
 }
 
-// But a blob that was deleted by name is gone, whatever the deleted image held (H14).
+// An explicitly deleted blob is gone, even if a deleted manifest referenced it (H14).
 TEST_F(ManifestsTest, DeletedBlobIsMissingFromTheNextPush) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   ASSERT_TRUE(fixture.remove("team/app", digest(body).text()));

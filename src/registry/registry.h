@@ -1,15 +1,17 @@
-// Registry: the use cases of the distribution specification, without HTTP. Each method is one request of a client
-// that is authenticated already; rights are checked here, against the same revision that the operation reads or
-// commits. Below this header everything is typed; `api` turns results and errors into HTTP.
+// Registry provides the operations of the OCI distribution specification, independent of HTTP. Each method serves one
+// request of a client that is already authenticated. Permissions are checked here, against the same revision that the
+// operation reads or commits. The `api` module translates results and errors to HTTP.
 //
-// Errors that clients see: denied / unauthenticated (no right), not_found(repository|manifest|blob|upload|tag),
-// invalid(...), missing_reference(manifest), referenced(manifest|blob), range(upload), precondition(manifest),
-// too_large, too_many, out_of_space, unavailable, corrupt(blob).
+// The methods fail with these codes (subjects in parentheses): denied, unauthenticated, not_found (repository,
+// manifest, blob, upload, tag), invalid, missing_reference (manifest), referenced (manifest, blob), range (upload),
+// precondition (manifest), too_large, too_many, out_of_space, unavailable and corrupt (blob).
 //
-// A member of a cluster whose metadata store cannot be reached answers reads as it last saw them, marked `stale`, for a
-// while and if no other member knows better (P6). Stale answers are positive: what it does not see is unavailable.
+// If a cluster member cannot reach the metadata store and no peer has a current answer, it serves reads from its local
+// view for a limited time and sets `stale` in the result (P6). An object that is missing from a stale view is reported
+// as unavailable, never as not_found.
 //
-// Thread rule: any executor's thread. The registry and what it was given outlive every call.
+// Thread safety: the methods may be called concurrently from any executor. The registry and its dependencies must
+// outlive every call.
 #pragma once
 
 #include <cstdint>
@@ -29,12 +31,13 @@
 namespace hansa::registry {
 
 inline constexpr std::size_t max_tags_per_push = 100;
-// Of a page of referrers, with the bodies that are read for them; it ends with the entry beyond.
+// Limits the annotations in one page of referrers, including the manifest bodies that are read to obtain them. The
+// entry that exceeds the limit is the last of its page.
 inline constexpr std::size_t max_annotation_bytes = 4 * MiB;
-inline constexpr std::size_t max_page = 1000;  // default page where a client asks for none or for more
+inline constexpr std::size_t max_page = 1000;  // The default and maximum page size.
 inline constexpr std::size_t max_mount_candidates = 64;
-inline constexpr std::size_t default_uploads = 1000;                     // open sessions of a node
-inline constexpr std::size_t default_manifest_cache = 16 * 1024 * 1024;  // bytes
+inline constexpr std::size_t default_uploads = 1000;                     // Open upload sessions per node.
+inline constexpr std::size_t default_manifest_cache = 16 * 1024 * 1024;  // In bytes.
 
 // ---- pull -------------------------------------------------------------------------------------------------------
 
@@ -42,7 +45,7 @@ struct ManifestHead {
   oci::Digest digest;
   std::string media_type;
   std::uint64_t size = 0;
-  bool stale = false;  // see Registry
+  bool stale = false;  // The result comes from a possibly outdated view (see above).
 };
 
 struct ManifestContent {
@@ -53,58 +56,59 @@ struct ManifestContent {
 struct BlobHead {
   oci::Digest digest;
   std::uint64_t size = 0;
-  std::string media_type;  // as a manifest of this repository names it, else application/octet-stream
-  bool stale = false;      // see Registry
+  std::string media_type;  // As declared by a manifest in this repository, or else application/octet-stream.
+  bool stale = false;      // The result comes from a possibly outdated view.
 };
 
-// How a client asks for a blob's bytes.
+// The parameters of a blob download.
 struct BlobPull {
-  std::uint64_t offset = 0;                                          // of the first byte that it wants
-  std::uint64_t length = std::numeric_limits<std::uint64_t>::max();  // as many as there are
-  bool may_redirect = false;                                         // it can be sent to another member of the cluster
-  bool secure = false;  // it came over TLS, and is not sent to a member that has none
-  std::string client;   // its address, to know it when it comes back; may be empty
-  std::string ticket;   // what another member gave it along (ticket.h): stands for its credentials
+  std::uint64_t offset = 0;                                          // The first byte to return.
+  std::uint64_t length = std::numeric_limits<std::uint64_t>::max();  // The default reads to the end.
+  bool may_redirect = false;                                         // The client may be redirected to another node.
+  bool secure = false;  // The request used TLS, so it must not be redirected to a node without TLS.
+  std::string client;   // The client's address, used to recognise a retry. May be empty.
+  std::string ticket;   // Replaces the credentials if another node redirected the client here (ticket.h).
 };
 
-// Another member, which sends the bytes.
+// Directs the client to another node for the blob's data.
 struct BlobRedirect {
   std::string url;     // http(s)://host:port
-  std::string ticket;  // to be shown there
+  std::string ticket;  // The client must present this ticket to that node.
 };
 
 struct BlobContent {
   BlobHead head;
-  std::shared_ptr<blob::BlobReader> reader;  // null: elsewhere
+  std::shared_ptr<blob::BlobReader> reader;  // Null if the client is redirected.
   std::optional<BlobRedirect> elsewhere;
 };
 
 // ---- push -------------------------------------------------------------------------------------------------------
 
-// Where a session stands: bytes [0, received) are here.
+// The progress of an upload session. The bytes [0, received) have arrived.
 struct UploadStatus {
   std::string session;
   std::uint64_t received = 0;
 };
 
-// What was refused since the start: new sessions that were too many, and bytes of open ones.
+// Counts the upload requests that were rejected since the process started, because of a limit on sessions or bytes.
 struct UploadRefusals {
   std::uint64_t all = 0;
-  std::uint64_t of_clients = 0;  // of those: too many of one user, or of one address where nobody logged in
+  std::uint64_t per_client = 0;  // The subset that exceeded the quota of one user or anonymous address.
 };
 
-// Content-Range of a chunk; absent for streamed bodies.
+// The Content-Range of a chunk. Streamed bodies have none.
 struct ChunkRange {
   std::uint64_t first = 0;
   std::uint64_t last = 0;  // inclusive
 };
 
 struct ManifestPush {
-  oci::Reference reference;    // a tag, or a digest that the body must have
-  std::vector<oci::Tag> tags;  // further tags (?tag=); only with a digest reference
-  std::string media_type;      // of the request, without parameters
+  oci::Reference reference;    // A tag, or the digest that the body must have.
+  std::vector<oci::Tag> tags;  // Additional tags (?tag=). Allowed only with a digest reference.
+  std::string media_type;      // The request's Content-Type without parameters.
   std::string body;
-  // If-Match: the digest that every named tag must have now; If-None-Match: * = none of them may exist.
+  // Preconditions. With If-Match, every tag of the push must currently point to this digest. With If-None-Match: *,
+  // none of the tags may exist.
   std::optional<oci::Digest> if_match;
   bool if_none_match = false;
 };
@@ -112,99 +116,103 @@ struct ManifestPush {
 struct ManifestPushed {
   oci::Digest digest;
   std::optional<oci::Digest> subject;
-  std::vector<oci::Tag> tags;  // those put now
+  std::vector<oci::Tag> tags;  // The tags that this push set.
 };
 
 // ---- lists ------------------------------------------------------------------------------------------------------
 
 struct Page {
-  std::optional<std::size_t> limit;  // absent: all (the caller pages on internally); 0: none
-  std::string after;                 // exclusive; empty: from the start
+  // The maximum number of entries, which may be 0. If unset, the server's limit applies.
+  std::optional<std::size_t> limit;
+  std::string after;  // The list starts after this entry, or at the beginning if it is empty.
 };
 
 struct NameList {
-  std::vector<std::string> names;  // in byte order
+  std::vector<std::string> names;  // Sorted bytewise.
   bool more = false;
-  bool stale = false;  // see Registry
+  bool stale = false;  // The result comes from a possibly outdated view.
 };
 
 struct Referrer {
   oci::Descriptor descriptor;
-  std::string artifact_type;  // empty: none
+  std::string artifact_type;  // Empty if the manifest has none.
   oci::Annotations annotations;
 };
 
 struct ReferrerList {
-  std::vector<Referrer> referrers;  // in the order of their digests
+  std::vector<Referrer> referrers;  // Sorted by digest.
   bool more = false;
-  bool stale = false;  // see Registry
+  bool stale = false;  // The result comes from a possibly outdated view.
 };
 
 class Registry {
  public:
   virtual ~Registry() = default;
 
-  // Manifests. head and get pass a barrier (DESIGN.md 6.3).
+  // head_manifest() and get_manifest() pass a barrier, so they see every acknowledged write (docs/design/metadata.md).
   virtual io::Task<Result<ManifestHead>> head_manifest(auth::Access who, oci::RepositoryName repository,
                                                        oci::Reference reference) = 0;
   virtual io::Task<Result<ManifestContent>> get_manifest(auth::Access who, oci::RepositoryName repository,
                                                          oci::Reference reference) = 0;
   virtual io::Task<Result<ManifestPushed>> put_manifest(auth::Access who, oci::RepositoryName repository,
                                                         ManifestPush push) = 0;
-  // A tag's DELETE removes the tag; a digest's removes the manifest with all its tags.
+  // Deletes a tag or, given a digest, the manifest with all its tags.
   virtual io::Task<Result<void>> delete_manifest(auth::Access who, oci::RepositoryName repository,
                                                  oci::Reference reference) = 0;
 
-  // Blobs. A manifest's digest is served as a blob too (containerd probes that way). HEAD by a caller who may push
-  // renews what nothing holds (DESIGN.md 6.5), and is not_found where the bytes are lost, so that they are uploaded
-  // again (docs/adr/0006).
+  // Returns a blob's metadata. Manifests are also served as blobs, because containerd probes for them that way. If the
+  // caller may push, the call renews the grace period of an unreferenced blob (docs/design/garbage-collection.md), and
+  // fails with not_found if the data is lost, so that the client uploads it again (ADR 6).
   virtual io::Task<Result<BlobHead>> head_blob(auth::Access who, oci::RepositoryName repository,
                                                oci::Digest digest) = 0;
-  // A ticket that does not open this blob is denied, whoever shows it. The first bytes that are asked for are sound:
-  // corrupt if they are not, and no other member can give the blob. What is missing here may still be coming while it
-  // is read (BlobReader::is_partial).
+  // Opens a blob for reading, or redirects the client. Fails with denied if `pull` has a ticket that is not valid for
+  // this blob, whatever the caller's permissions. Verifies the start of the requested range, and fails with corrupt if
+  // it is damaged and no peer can supply the blob. A blob that is missing locally may still be arriving while it is
+  // read (BlobReader::is_partial).
   virtual io::Task<Result<BlobContent>> get_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                                  BlobPull pull = {}) = 0;
   virtual io::Task<Result<void>> delete_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest) = 0;
-  // True: mounted, the blob is in the repository now. False: no readable source; open a session instead.
+  // Links a blob from another repository. Returns false if there is no source that the caller may read, in which case
+  // the client should upload the blob.
   virtual io::Task<Result<bool>> mount_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                             std::optional<oci::RepositoryName> from) = 0;
 
-  // Uploads. A session belongs to one repository and one user; anything else sees not_found(upload). In a cluster any
-  // member serves it, also after the loss of the one that opened it: then a body without a range is refused with
-  // range(upload) until upload_status() was asked.
+  // Opens an upload session. The session belongs to one repository and one user, and all others get not_found. In a
+  // cluster, any node serves the session, even after the node that opened it has failed. After such a failure, a body
+  // without a range is rejected with ErrorCode::range until the client has called upload_status().
   virtual io::Task<Result<UploadStatus>> begin_upload(auth::Access who, oci::RepositoryName repository,
                                                       oci::Algorithm algorithm) = 0;
   virtual io::Task<Result<UploadStatus>> upload_status(auth::Access who, oci::RepositoryName repository,
                                                        std::string session) = 0;
-  // Appends the body. With a range: its start must be what was received (else range(upload), nothing changed).
-  // When the body breaks off, the bytes that came stay, so that the client can resume.
+  // Appends the body. If `range` does not start at the number of bytes received, fails with ErrorCode::range and
+  // changes nothing. If the body is interrupted, the bytes that arrived are kept so that the client can resume.
   virtual io::Task<Result<UploadStatus>> append_upload(auth::Access who, oci::RepositoryName repository,
                                                        std::string session, std::optional<ChunkRange> range,
                                                        io::ByteSource& body) = 0;
-  // Appends the body (may be empty) and ends the session as blob `digest`, durable and linked to the repository.
-  // invalid(digest) when the bytes are others: the session is then gone. A finished session is remembered for a tick:
-  // the same PUT again succeeds again.
+  // Appends the body, which may be empty, stores the upload durably as the blob `digest` and links it to the
+  // repository. If the digest does not match, fails with invalid and discards the session. A finished session is
+  // remembered for one GC tick, so that a repeated PUT succeeds.
   virtual io::Task<Result<void>> finish_upload(auth::Access who, oci::RepositoryName repository, std::string session,
                                                std::optional<ChunkRange> range, io::ByteSource& body,
                                                oci::Digest digest) = 0;
   virtual io::Task<Result<void>> cancel_upload(auth::Access who, oci::RepositoryName repository,
                                                std::string session) = 0;
-  // POST ?digest=: the whole blob in one request.
+  // Uploads a whole blob in one request (POST ?digest=).
   virtual io::Task<Result<void>> push_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                            io::ByteSource& body) = 0;
 
-  // Import: the file of this path, on the same file system, becomes the blob, linked to the repository. It is hashed
-  // first (invalid(digest) if it is something else); nothing is copied (a hard link) and the original keeps its name.
-  // unsupported where the blob store has no links.
+  // Imports `file`, which must be on the blob store's file system, by creating a hard link, and links the blob to the
+  // repository. The original file remains. Fails with invalid if the digest does not match, and with unsupported if the
+  // blob store cannot create hard links.
   virtual io::Task<Result<void>> adopt_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                             std::string file);
 
-  // Lists. `after` is exclusive and need not exist. list_repositories shows what the caller may read.
+  // Lists the tags of a repository. In all lists, `page.after` need not exist.
   virtual io::Task<Result<NameList>> list_tags(auth::Access who, oci::RepositoryName repository, Page page) = 0;
+  // Lists the repositories that the caller may read.
   virtual io::Task<Result<NameList>> list_repositories(auth::Access who, Page page) = 0;
-  // Referrers of `subject`, which need not exist; an unknown repository has none. `types`: any of them, empty: all.
-  // page.after is a digest's text.
+  // Lists the referrers of `subject`, which need not exist. An unknown repository has no referrers. If `types` is not
+  // empty, only those artifact types are listed. `page.after` is a digest.
   virtual io::Task<Result<ReferrerList>> list_referrers(auth::Access who, oci::RepositoryName repository,
                                                         oci::Digest subject, std::vector<std::string> types,
                                                         Page page) = 0;

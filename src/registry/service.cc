@@ -1,234 +1,213 @@
 #include "registry/service.h"
 
-#include <limits>
+#include <algorithm>
 
-#include "registry/service_impl.h"
+#include "registry/blob_service.h"
+#include "registry/list_service.h"
+#include "registry/manifest_service.h"
+#include "registry/upload/upload_router.h"
 
 namespace hansa::registry {
 namespace {
 
-Error refusal(const auth::Access& who, std::string_view action, const oci::RepositoryName& repository) {
-  const std::string what = "\"" + std::string(action) + "\" in the repository " + repository.text();
-  if (who.identity().anonymous()) {
-    return make_error(ErrorCode::unauthenticated, Subject::repository, "log in: " + what + " needs a user's rights");
-  }
-  return make_error(ErrorCode::denied, Subject::repository,
-                    "the user \"" + who.identity().user + "\" has no right to " + what);
-}
+using OptionalCluster = std::optional<ClusterDependencies>;
 
-SessionOptions session_options(const RegistryOptions& options, const std::optional<ClusterParts>& cluster) {
+SessionOptions session_options(const RegistryOptions& options, const OptionalCluster& cluster) {
   SessionOptions sessions{.secret = options.secret,
                           .node = {},
                           .max_open = options.max_uploads,
-                          .max_of_one = options.max_uploads_per_client,
+                          .max_open_per_client = options.max_uploads_per_client,
                           .max_bytes = options.max_upload_bytes,
-                          .max_bytes_of_one = options.max_upload_bytes_per_client,
+                          .max_bytes_per_client = options.max_upload_bytes_per_client,
                           .idle_ticks = options.upload_idle_ticks,
                           .in_use = {}};
   if (cluster) {
     sessions.node = cluster->node;
-    sessions.in_use = [&copies = cluster->copies, &relays = cluster->relays](const std::string& id) {
-      return copies.is_staging(id) || relays.is_staging(id);
+    sessions.in_use = [&replication = cluster->replication, &relays = cluster->relays](const std::string& id) {
+      return replication.is_staging(id) || relays.is_staging(id);
     };
   }
   return sessions;
 }
 
+std::unique_ptr<SessionSearch> make_session_search(const OptionalCluster& cluster, catalog::Catalog& catalog,
+                                                   blob::BlobStore& blobs, UploadSessions& sessions, Logger& log) {
+  if (!cluster) return nullptr;
+  return std::make_unique<SessionSearch>(
+      SessionSearch::Dependencies{.peers = cluster->peers,
+                                  .members = cluster->members,
+                                  .heartbeats = cluster->heartbeats,
+                                  .relays = cluster->relays,
+                                  .blobs = blobs,
+                                  .sessions = sessions,
+                                  .boot_time = [&catalog] { return catalog.boot_time(); },
+                                  .log = log});
+}
+
+// Owns the services and delegates to them. No method is a coroutine, so delegation allocates no frame.
+class RegistryFacade final : public RegistryService {
+ public:
+  RegistryFacade(catalog::Catalog& catalog, blob::BlobStore& blobs, io::Random& random, Logger& log,
+                 const RegistryOptions& options, const OptionalCluster& cluster)
+      : reader_(catalog, cluster ? std::optional(options.max_staleness) : std::nullopt),
+        opener_(blobs, cluster ? &cluster->replication.fetcher() : nullptr),
+        committer_(catalog, blobs, cluster ? &cluster->replication.writer() : nullptr),
+        loader_(opener_, options.manifest_cache),
+        deleter_(catalog, opener_, loader_, log),
+        peer_lookup_(cluster ? std::make_unique<PeerManifestLookup>(catalog, reader_, cluster->peers, cluster->members)
+                             : nullptr),
+        manifests_({.catalog = catalog,
+                    .blobs = blobs,
+                    .reader = reader_,
+                    .loader = loader_,
+                    .committer = committer_,
+                    .deleter = deleter_,
+                    .peer_lookup = peer_lookup_.get(),
+                    .pulls = options.pulls}),
+        blobs_({.catalog = catalog,
+                .blobs = blobs,
+                .reader = reader_,
+                .opener = opener_,
+                .committer = committer_,
+                .deleter = deleter_,
+                .redirects = cluster ? &cluster->redirects : nullptr,
+                .random = random,
+                .log = log},
+               options.secret),
+        lists_(catalog, reader_, loader_, /*cache_tag_pages=*/!cluster),
+        sessions_({.catalog = catalog,
+                   .blobs = blobs,
+                   .committer = committer_,
+                   .relays = cluster ? &cluster->relays : nullptr,
+                   .random = random,
+                   .log = log},
+                  session_options(options, cluster)),
+        search_(make_session_search(cluster, catalog, blobs, sessions_, log)),
+        uploads_({.catalog = catalog,
+                  .sessions = sessions_,
+                  .opener = opener_,
+                  .search = search_.get(),
+                  .writer = cluster ? &cluster->replication.writer() : nullptr,
+                  .log = log}),
+        router_(uploads_, sessions_,
+                cluster ? std::optional(UploadRouter::Cluster{.peers = cluster->peers,
+                                                              .members = cluster->members,
+                                                              .heartbeats = cluster->heartbeats,
+                                                              .relays = cluster->relays,
+                                                              .search = *search_})
+                        : std::nullopt) {}
+
+  io::Task<Result<ManifestHead>> head_manifest(auth::Access who, oci::RepositoryName repository,
+                                               oci::Reference reference) override {
+    return manifests_.head(std::move(who), std::move(repository), std::move(reference));
+  }
+  io::Task<Result<ManifestContent>> get_manifest(auth::Access who, oci::RepositoryName repository,
+                                                 oci::Reference reference) override {
+    return manifests_.get(std::move(who), std::move(repository), std::move(reference));
+  }
+  io::Task<Result<ManifestPushed>> put_manifest(auth::Access who, oci::RepositoryName repository,
+                                                ManifestPush push) override {
+    return manifests_.put(std::move(who), std::move(repository), std::move(push));
+  }
+  io::Task<Result<void>> delete_manifest(auth::Access who, oci::RepositoryName repository,
+                                         oci::Reference reference) override {
+    return manifests_.remove(std::move(who), std::move(repository), std::move(reference));
+  }
+
+  io::Task<Result<BlobHead>> head_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest) override {
+    return blobs_.head(std::move(who), std::move(repository), std::move(digest));
+  }
+  io::Task<Result<BlobContent>> get_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                                         BlobPull pull) override {
+    return blobs_.get(std::move(who), std::move(repository), std::move(digest), std::move(pull));
+  }
+  io::Task<Result<void>> delete_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest) override {
+    return blobs_.remove(std::move(who), std::move(repository), std::move(digest));
+  }
+  io::Task<Result<bool>> mount_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                                    std::optional<oci::RepositoryName> from) override {
+    return blobs_.mount(std::move(who), std::move(repository), std::move(digest), std::move(from));
+  }
+  io::Task<Result<void>> adopt_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                                    std::string file) override {
+    return blobs_.adopt(std::move(who), std::move(repository), std::move(digest), std::move(file));
+  }
+
+  io::Task<Result<UploadStatus>> begin_upload(auth::Access who, oci::RepositoryName repository,
+                                              oci::Algorithm algorithm) override {
+    return uploads_.begin(std::move(who), std::move(repository), algorithm);
+  }
+  io::Task<Result<void>> push_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                                   io::ByteSource& body) override {
+    return uploads_.push(std::move(who), std::move(repository), std::move(digest), body);
+  }
+  io::Task<Result<UploadStatus>> upload_status(auth::Access who, oci::RepositoryName repository,
+                                               std::string session) override {
+    return router_.status(std::move(who), std::move(repository), std::move(session));
+  }
+  io::Task<Result<UploadStatus>> append_upload(auth::Access who, oci::RepositoryName repository, std::string session,
+                                               std::optional<ChunkRange> range, io::ByteSource& body) override {
+    return router_.append(std::move(who), std::move(repository), std::move(session), range, body);
+  }
+  io::Task<Result<void>> finish_upload(auth::Access who, oci::RepositoryName repository, std::string session,
+                                       std::optional<ChunkRange> range, io::ByteSource& body,
+                                       oci::Digest digest) override {
+    return router_.finish(std::move(who), std::move(repository), std::move(session), range, body, std::move(digest));
+  }
+  io::Task<Result<void>> cancel_upload(auth::Access who, oci::RepositoryName repository, std::string session) override {
+    return router_.cancel(std::move(who), std::move(repository), std::move(session));
+  }
+
+  io::Task<Result<NameList>> list_tags(auth::Access who, oci::RepositoryName repository, Page page) override {
+    return lists_.tags(std::move(who), std::move(repository), std::move(page));
+  }
+  io::Task<Result<NameList>> list_repositories(auth::Access who, Page page) override {
+    return lists_.repositories(std::move(who), std::move(page));
+  }
+  io::Task<Result<ReferrerList>> list_referrers(auth::Access who, oci::RepositoryName repository, oci::Digest subject,
+                                                std::vector<std::string> types, Page page) override {
+    return lists_.referrers(std::move(who), std::move(repository), std::move(subject), std::move(types),
+                            std::move(page));
+  }
+
+  io::Task<Result<std::size_t>> expire_uploads() override { return sessions_.expire(); }
+  io::Task<Result<void>> persist_uploads() override { return sessions_.persist(); }
+  std::size_t open_uploads() const override { return sessions_.open_count(); }
+  UploadRefusals refused_uploads() const override { return sessions_.refusals(); }
+  std::uint64_t stale_answers() const override { return reader_.stale_reads(); }
+  void serve(cluster::PeerDispatch& dispatch) override {
+    HANSA_ASSERT(peer_lookup_ != nullptr, "serve() requires a cluster");
+    peer_lookup_->serve(dispatch);
+    router_.serve(dispatch);
+  }
+
+ private:
+  ConsistentReader reader_;
+  BlobOpener opener_;
+  Committer committer_;
+  ManifestLoader loader_;
+  Deleter deleter_;
+  std::unique_ptr<PeerManifestLookup> peer_lookup_;  // Null on a single node.
+  ManifestService manifests_;
+  BlobService blobs_;
+  ListService lists_;
+  UploadSessions sessions_;
+  std::unique_ptr<SessionSearch> search_;  // Null on a single node.
+  UploadService uploads_;
+  UploadRouter router_;
+};
+
 }  // namespace
 
-std::uint64_t idle_ticks_of(io::Duration tick) {
+std::uint64_t upload_idle_ticks_for(io::Duration tick) {
   const auto ticks = static_cast<std::uint64_t>(std::chrono::hours(2) / tick);
-  return std::clamp<std::uint64_t>(ticks, 2, most_idle_ticks);
-}
-
-Result<void> require(const auth::Access& who, auth::Action action, const oci::RepositoryName& repository) {
-  if (who.may(action, repository)) return {};
-  return refusal(who, auth::to_string(action), repository);
-}
-
-Result<void> require_push(const auth::Access& who, const oci::RepositoryName& repository) {
-  if (who.may_push(repository)) return {};
-  return refusal(who, auth::to_string(auth::Action::create), repository);
+  return std::clamp<std::uint64_t>(ticks, 2, max_upload_idle_ticks);
 }
 
 std::unique_ptr<RegistryService> make_registry(catalog::Catalog& catalog, blob::BlobStore& blobs, io::Random& random,
                                                Logger& log, RegistryOptions options,
-                                               std::optional<ClusterParts> cluster) {
-  return std::make_unique<Service>(catalog, blobs, random, log, std::move(options), std::move(cluster));
-}
-
-Service::Service(catalog::Catalog& catalog, blob::BlobStore& blobs, io::Random& random, Logger& log,
-                 RegistryOptions options, std::optional<ClusterParts> cluster)
-    : catalog_(catalog),
-      blobs_(blobs),
-      random_(random),
-      log_(log),
-      cluster_(std::move(cluster)),
-      secret_(options.secret),
-      max_staleness_(options.max_staleness),
-      pulls_(options.pulls),
-      members_failed_(std::numeric_limits<std::int64_t>::min() / 2),
-      sessions_(
-          blobs, random, [&catalog] { return catalog.newest_tick(); }, session_options(options, cluster_)),
-      bodies_(options.manifest_cache),
-      looks_(catalog.changes()),
-      blob_looks_(catalog.changes()),
-      tag_pages_(catalog.changes()) {
-  if (!cluster_) return;
-  search_ = std::make_unique<SessionSearch>(SessionSearch::Ports{.peers = cluster_->peers,
-                                                                 .members = cluster_->members,
-                                                                 .pulses = cluster_->pulses,
-                                                                 .relays = cluster_->relays,
-                                                                 .blobs = blobs_,
-                                                                 .sessions = sessions_,
-                                                                 .boot_time = [this] { return catalog_.boot_time(); },
-                                                                 .log = log_});
-}
-
-io::Task<Result<catalog::Snapshot>> Service::fresh_snapshot() {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
-  co_return catalog_.snapshot();
-}
-
-Error Service::missing(catalog::Snapshot& view, const oci::RepositoryName& repository, Error otherwise) {
-  auto state = view.repository_state(repository);
-  if (!state) return std::move(state).error();
-  if (*state && (*state)->populated()) return otherwise;
-  return make_error(ErrorCode::not_found, Subject::repository, "there is no repository " + repository.text());
-}
-
-io::Task<Error> Service::missing_now(oci::RepositoryName repository, Error otherwise) {
-  auto view = co_await fresh_snapshot();
-  if (!view) co_return std::move(view).error();
-  co_return missing(*view, repository, std::move(otherwise));
-}
-
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> Service::open_blob(oci::Digest digest, cluster::Copies::Here here) {
-  if (cluster_) return cluster_->copies.obtain(digest, here);
-  return blobs_.open(digest);
-}
-
-io::Task<Result<bool>> Service::has_bytes(oci::Digest digest) {
-  const auto here = co_await blobs_.stat(digest);
-  if (here) co_return true;
-  if (here.error().code != ErrorCode::not_found) co_return here.error();
-  if (!cluster_) co_return false;
-  const auto begun =
-      co_await io::with_deadline(bytes_limit, cluster_->copies.stream(digest, cluster::Copies::Here::unreadable));
-  if (!begun && begun.error().code == ErrorCode::cancelled) co_return begun.error();
-  // A member that has it answered, and only then there was no room here for what passes through.
-  co_return begun.has_value() || begun.error().code == ErrorCode::too_many;
-}
-
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> Service::open_checked(oci::Digest digest, std::uint64_t size,
-                                                                          std::uint64_t offset, std::uint64_t length) {
-  constexpr int attempts = 2;
-  // Only who reads to the end can be given bytes of a blob that is still coming: the last ones wait for its digest.
-  const bool to_end = offset < size && length >= size - offset;
-  Result<std::shared_ptr<blob::BlobReader>> opened = make_error(ErrorCode::internal, "not opened");
-  auto here = cluster::Copies::Here::serves;
-  for (int attempt = 0; attempt < attempts; ++attempt) {
-    if (cluster_ && to_end && size >= stream_from) {
-      opened = co_await cluster_->copies.stream(digest, here);
-    } else {
-      opened = co_await open_blob(digest, here);
-    }
-    if (!opened) co_return opened;
-    const std::uint64_t first = std::min(checked_first, length);
-    // What comes only now has nothing to be checked before it is sent.
-    if ((*opened)->is_partial() || (*opened)->is_verified(offset, first)) co_return opened;
-    auto sound = co_await (*opened)->verify(offset, first);
-    if (sound) co_return opened;
-    const ErrorCode code = sound.error().code;
-    if (!cluster_ || (code != ErrorCode::corrupt && code != ErrorCode::io)) co_return std::move(sound).error();
-    if (code == ErrorCode::io) here = cluster::Copies::Here::unreadable;
-    opened = std::move(sound).error();
-  }
-  co_return opened;
-}
-
-// Enough receipts for the commit: the own one, and those of other members that the layout asks for (P1).
-io::Task<Result<std::vector<catalog::Receipt>>> Service::confirm(oci::Digest digest, std::uint64_t size,
-                                                                 blob::Receipt own,
-                                                                 std::optional<catalog::Receipt> relayed) {
-  if (cluster_) {
-    co_return co_await cluster_->copies.confirm(std::move(digest), size, std::move(own), std::move(relayed));
-  }
-  co_return std::vector<catalog::Receipt>{{.node = std::move(own.node), .disk = std::move(own.disk), .tick = own.tick}};
-}
-
-io::Task<Result<void>> Service::submit_with_receipts(oci::Digest digest, std::uint64_t size, blob::Receipt own,
-                                                     std::optional<catalog::Receipt> relayed, ReceiptPlanner plan,
-                                                     catalog::Weight weight) {
-  for (int attempt = 0; attempt < max_receipt_renewals; ++attempt) {
-    HANSA_CO_TRY(const auto receipts,
-                 co_await confirm(digest, size, std::move(own), std::exchange(relayed, std::nullopt)));
-    auto submitted = co_await catalog_.submit(plan(receipts), weight);
-    if (submitted) co_return Result<void>{};
-    if (submitted.error().code != ErrorCode::conflict) co_return submitted.error();
-    auto renewed = co_await blobs_.renew_receipt(digest);
-    if (!renewed && renewed.error().code == ErrorCode::not_found) {
-      // Two ticks went by between its fsync and here, and the sweep took it: rightly, nothing named it yet.
-      co_return make_error(ErrorCode::unavailable, Subject::blob,
-                           "the push of " + digest.text() + " took so long that it must be sent again");
-    }
-    if (!renewed) co_return renewed.error();
-    own = std::move(*renewed);
-  }
-  co_return make_error(ErrorCode::unavailable, "the slow clock ran ahead of this push again and again; try again");
-}
-
-io::Task<Result<void>> Service::link(oci::RepositoryName repository, oci::Digest digest, std::uint64_t size,
-                                     blob::Receipt receipt, std::optional<catalog::Receipt> relayed) {
-  ReceiptPlanner plan = [repository, digest, size](const std::vector<catalog::Receipt>& fresh) -> catalog::Planner {
-    catalog::LinkUpload upload{.repository = repository, .digest = digest, .size = size, .receipts = fresh};
-    return [upload = std::move(upload)](const catalog::Planning& planning) { return plan_link(planning, upload); };
-  };
-  co_return co_await submit_with_receipts(digest, size, std::move(receipt), std::move(relayed), std::move(plan),
-                                          catalog::Weight::predictable);
-}
-
-io::Task<Result<void>> Service::load_one(catalog::Snapshot::Unloaded entry) {
-  HANSA_CO_TRY(const auto reader, co_await open_blob(entry.digest));
-  const std::uint64_t size = reader->size();
-  HANSA_CO_TRY(const auto body, co_await manifest_body(entry.digest, size));
-  HANSA_CO_TRY(auto parsed, co_await read_manifest(entry.media_type, body));
-  auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
-  catalog::Planner plan = [name = entry.repository, digest = entry.digest,
-                           manifest](const catalog::Planning& planning) {
-    return plan_load_references(planning, name, digest, manifest);
-  };
-  HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan), weight_of(*manifest)));
-  co_return Result<void>{};
-}
-
-io::Task<Result<bool>> Service::load_references(oci::RepositoryName repository) {
-  constexpr std::size_t at_once = 20;
-  std::vector<catalog::Snapshot::Unloaded> missing;
-  {
-    HANSA_CO_TRY(auto view, catalog_.snapshot());
-    HANSA_CO_TRY(missing, view.unloaded(at_once, repository));
-  }
-  bool any = false;
-  for (const auto& entry : missing) {
-    const auto loaded = co_await load_one(entry);
-    any = any || loaded;
-    if (loaded) continue;
-    if (loaded.error().code == ErrorCode::cancelled) co_return loaded.error();
-    log_.warn("the references of a manifest cannot be read; what it may need cannot be deleted",
-              {{"repository", repository.text()}, {"digest", entry.digest.text()}, {"error", loaded.error().message}});
-  }
-  co_return any;
-}
-
-io::Task<Result<void>> Service::submit_removal(oci::RepositoryName repository, catalog::Planner plan) {
-  auto done = co_await catalog_.submit(plan);
-  if (!done && done.error().code == ErrorCode::unavailable && done.error().subject == Subject::repository) {
-    HANSA_CO_TRY(const bool loaded, co_await load_references(std::move(repository)));
-    if (loaded) done = co_await catalog_.submit(std::move(plan));
-  }
-  if (!done) co_return std::move(done).error();
-  co_return Result<void>{};
+                                               std::optional<ClusterDependencies> cluster) {
+  return std::make_unique<RegistryFacade>(catalog, blobs, random, log, options, cluster);
 }
 
 }  // namespace hansa::registry

@@ -1,5 +1,7 @@
-// make_registry: the Registry on a catalog and a blob store, of one node or of a member of a cluster. What is given
-// outlives it.
+// Creates the Registry implementation for a single node or for a member of a cluster.
+//
+// The implementation is a facade over ManifestService, BlobService, ListService and UploadRouter, which serve the
+// requests. service.cc shows how they are connected.
 #pragma once
 
 #include <memory>
@@ -11,7 +13,7 @@
 #include "blob/store.h"
 #include "catalog/catalog.h"
 #include "catalog/pull_counter.h"
-#include "cluster/replication/copies.h"
+#include "cluster/replication/blob_replication.h"
 #include "cluster/replication/relay.h"
 #include "cluster/routing/redirect_selector.h"
 #include "io/random.h"
@@ -19,51 +21,56 @@
 
 namespace hansa::registry {
 
-// What makes a registry one of several. Everything outlives it.
-struct ClusterParts {
-  cluster::Copies& copies;
+// The components that a registry needs in order to run as a member of a cluster. They must outlive the registry.
+struct ClusterDependencies {
+  cluster::BlobReplication& replication;
   cluster::Relays& relays;
   io::PeerNetwork& peers;
   const cluster::Membership& members;
-  const cluster::HeartbeatMonitor& pulses;
-  cluster::RedirectSelector& sources;
-  std::string node;  // this one's id
+  const cluster::HeartbeatMonitor& heartbeats;
+  cluster::RedirectSelector& redirects;
+  std::string node;  // The id of this node.
 };
 
-inline constexpr std::uint64_t most_idle_ticks = 10;
-// So many ticks of that length that an upload nobody goes on with is dropped after two hours, if ticks are no longer:
-// with a long gcDelay the broken-off ones of a week would keep their owner from beginning another.
-std::uint64_t idle_ticks_of(io::Duration tick);
+inline constexpr std::uint64_t max_upload_idle_ticks = 10;
 
+// Returns the idle timeout of an upload in GC ticks of length `tick`: two hours, clamped to 2..10 ticks. Otherwise a
+// long gcDelay would let abandoned uploads exhaust a client's quota.
+std::uint64_t upload_idle_ticks_for(io::Duration tick);
+
+// In the limits below, a client is a user or, for anonymous requests, an address.
 struct RegistryOptions {
-  // For the MACs of upload sessions and of tickets; kept over restarts; the cluster's.
+  // The key for the MACs in upload ids and redirect tickets. It must survive restarts and be equal on all members.
   std::string secret;
-  std::size_t max_uploads = default_uploads;  // open sessions
-  // Of one user, or of one address where nobody logged in; 0: no limit.
-  std::size_t max_uploads_per_client = share_of_one(default_uploads);
-  std::uint64_t upload_idle_ticks = most_idle_ticks;
-  std::uint64_t max_upload_bytes = 0;                   // of all open sessions; 0: no limit but the disk
-  std::uint64_t max_upload_bytes_per_client = 0;        // of one user's or address's; the same
-  std::size_t manifest_cache = default_manifest_cache;  // bytes of manifest bodies kept in memory
-  // How long after the last barrier that passed a member without a quorum still answers from its view, marked (P6).
+  std::size_t max_uploads = default_uploads;                                   // Open upload sessions.
+  std::size_t max_uploads_per_client = default_client_quota(default_uploads);  // 0 means no limit.
+  std::uint64_t upload_idle_ticks = max_upload_idle_ticks;
+  std::uint64_t max_upload_bytes = 0;                   // Total size of all open sessions. 0 means no limit.
+  std::uint64_t max_upload_bytes_per_client = 0;        // 0 means no limit.
+  std::size_t manifest_cache = default_manifest_cache;  // Bytes of manifest bodies to cache in memory.
+  // How long after its last successful barrier a member without a quorum may still serve stale reads (P6).
   io::Duration max_staleness = std::chrono::hours(1);
-  catalog::PullCounter* pulls = nullptr;  // told of every manifest that was read; null: nobody counts
+  catalog::PullCounter* pulls = nullptr;  // Counts manifest pulls. May be null.
 };
 
-// A Registry with the powers that the node needs.
+// A Registry with the additional operations that the node needs for maintenance, metrics and peer requests.
 class RegistryService : public Registry {
  public:
+  // Discards idle upload sessions and returns their number.
   virtual io::Task<Result<std::size_t>> expire_uploads() = 0;
-  virtual io::Task<Result<void>> keep_uploads() = 0;  // for the next process, once no request is under way
+  // Makes the open sessions resumable after a restart. Call it at shutdown, when no request is in progress.
+  virtual io::Task<Result<void>> persist_uploads() = 0;
   virtual std::size_t open_uploads() const = 0;
   virtual UploadRefusals refused_uploads() const = 0;
-  virtual std::uint64_t stale_answers() const = 0;  // since the start, given from the view without a quorum (P6)
-  // Registers the verbs manifest.find and upload.*; of a member of a cluster.
+  // Returns how many reads have used the local view without a quorum since the process started (P6).
+  virtual std::uint64_t stale_answers() const = 0;
+  // Registers the handlers of the peer verbs manifest.find and upload.*. Requires a cluster.
   virtual void serve(cluster::PeerDispatch& dispatch) = 0;
 };
 
+// Creates a registry. Omit `cluster` on a single node. The referenced objects must outlive the registry.
 std::unique_ptr<RegistryService> make_registry(catalog::Catalog& catalog, blob::BlobStore& blobs, io::Random& random,
                                                Logger& log, RegistryOptions options,
-                                               std::optional<ClusterParts> cluster = std::nullopt);
+                                               std::optional<ClusterDependencies> cluster = std::nullopt);
 
 }  // namespace hansa::registry

@@ -1,10 +1,12 @@
-// Tickets: what a client takes along when a member sends it to another for a blob. A ticket stands for the right to
-// read one digest in one repository for a short while, since clients drop their credentials across hosts. It replaces
-// credentials and not existence: who is shown it looks up by its own barrier whether the repository holds the digest.
+// Tickets authorise redirected blob downloads. Clients drop their credentials when they follow a redirect to another
+// host, so the redirect carries a ticket that grants read access to one digest in one repository for a short time:
 //
 //   <expiry in seconds since 1970, hexadecimal>.<MAC, hexadecimal>
 //
-// Pure functions. The members' wall clocks decide how long one works, never more than that.
+// A ticket replaces only the credentials. The node that receives it still passes a barrier and checks that the
+// repository contains the blob. The nodes' wall clocks affect nothing but how long a ticket is valid.
+//
+// Thread safety: the functions are pure.
 #pragma once
 
 #include <string>
@@ -17,12 +19,15 @@
 
 namespace hansa::registry {
 
-inline constexpr io::Duration ticket_life = std::chrono::minutes(2);
-inline constexpr io::Duration longest_ticket = std::chrono::minutes(5);  // clocks of members may differ
+inline constexpr io::Duration ticket_lifetime = std::chrono::minutes(2);
+// The longest remaining lifetime that is accepted. The margin allows for clock skew between nodes.
+inline constexpr io::Duration max_ticket_lifetime = std::chrono::minutes(5);
 
+// Returns a ticket that expires at `now` + ticket_lifetime.
 std::string make_ticket(std::string_view secret, const oci::RepositoryName& repository, const oci::Digest& digest,
                         io::WallTime now);
-// denied(blob): it is of another repository, digest or cluster, malformed, or over.
+// Fails with ErrorCode::denied if the ticket is malformed, has expired, or was issued for another repository, digest or
+// cluster.
 Result<void> check_ticket(std::string_view secret, std::string_view ticket, const oci::RepositoryName& repository,
                           const oci::Digest& digest, io::WallTime now);
 

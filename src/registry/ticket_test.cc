@@ -28,24 +28,24 @@ std::string refusal(std::string_view text, std::string_view repository, std::str
   return checked.error().message;
 }
 
-TEST(Ticket, OpensItsBlobInItsRepositoryForAWhile) {
+TEST(Ticket, IsValidForItsBlobDuringItsLifetime) {
   EXPECT_EQ(refusal(ticket(), "team/app", "layer", now), "");
-  EXPECT_EQ(refusal(ticket(), "team/app", "layer", now + ticket_life), "");
-  EXPECT_EQ(refusal(ticket(), "team/app", "layer", now - 1min), "") << "the other's clock is behind";
+  EXPECT_EQ(refusal(ticket(), "team/app", "layer", now + ticket_lifetime), "");
+  EXPECT_EQ(refusal(ticket(), "team/app", "layer", now - 1min), "") << "the verifier's clock may be behind";
 }
 
-TEST(Ticket, IsWorthNothingForAnythingElse) {
+TEST(Ticket, IsInvalidForOtherBlobRepositoryOrCluster) {
   EXPECT_NE(refusal(ticket(), "team/lib", "layer", now), "");
   EXPECT_NE(refusal(ticket(), "team/app", "other layer", now), "");
   EXPECT_NE(refusal(ticket(), "team/app", "layer", now, "another cluster's"), "");
 }
 
 TEST(Ticket, Expires) {
-  EXPECT_NE(refusal(ticket(), "team/app", "layer", now + ticket_life + 1s).find("expired"), std::string::npos);
-  EXPECT_NE(refusal(ticket(), "team/app", "layer", now - 10min), "") << "longer than any ticket may live";
+  EXPECT_NE(refusal(ticket(), "team/app", "layer", now + ticket_lifetime + 1s).find("expired"), std::string::npos);
+  EXPECT_NE(refusal(ticket(), "team/app", "layer", now - 10min), "") << "the expiry exceeds the maximum lifetime";
 }
 
-TEST(Ticket, NothingOfItCanBeChanged) {
+TEST(Ticket, AnyModificationIsDetected) {
   const std::string good = ticket();
   for (std::size_t i = 0; i < good.size(); ++i) {
     std::string bad = good;

@@ -14,13 +14,14 @@
 
 #include "api/api.h"
 #include "api/distribution/distribution.h"
+#include "config/units.h"
+#include "importer/import.h"
 #include "io/asio/posix_disk.h"
 #include "io/asio/scheduling.h"
 #include "node/reserve.h"
 #include "server/auth_settings.h"
-#include "config/units.h"
+#include "server/close_scope.h"
 #include "server/data_directory.h"
-#include "importer/import.h"
 #include "server/service_manager.h"
 #include "server/start_pages.h"
 #include "server/version.h"
@@ -30,8 +31,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr io::Duration settle_time = 150ms;  // from the first change of files until they are read again
-constexpr io::Duration look_interval = 1s;   // between looks for changes that nothing tells of
+constexpr io::Duration settle_time = 150ms;  // Delay between the first file change and the reload.
+constexpr io::Duration poll_interval = 1s;   // Interval of polling for changes that inotify does not report.
 
 sigset_t handled_signals() {
   sigset_t set;
@@ -40,15 +41,15 @@ sigset_t handled_signals() {
   return set;
 }
 
-// A signal to end waits to be taken; run() takes it.
-bool told_to_stop() {
+// Returns whether SIGINT or SIGTERM is pending. The signal stays pending for run().
+bool stop_signal_pending() {
   sigset_t pending;
   ::sigemptyset(&pending);
   ::sigpending(&pending);
   return ::sigismember(&pending, SIGINT) == 1 || ::sigismember(&pending, SIGTERM) == 1;
 }
 
-// For poll().
+// Converts a duration to a timeout for poll().
 int milliseconds_of(io::Duration rest) {
   return static_cast<int>(std::max(std::chrono::ceil<std::chrono::milliseconds>(rest), 0ms).count());
 }
@@ -57,19 +58,15 @@ io::Task<void> start_into(node::Ports ports, node::Options options, Result<std::
   *out = co_await node::Node::start(ports, std::move(options));
 }
 
-io::Task<void> close_scope(io::TaskScope* scope) {
-  co_await scope->close();
-}
-
 io::Task<void> stop_node(node::Node* node) {
   co_await node->stop();
 }
 
-// The node's errors name files; this adds what to do.
+// Adds advice for the operator to a startup error, which by itself only names a file.
 Error explain_start(Error error, const std::string& root) {
   std::string advice;
   switch (error.code) {
-    case ErrorCode::out_of_space: advice = "; make space on this disk"; break;
+    case ErrorCode::out_of_space: advice = "; free some space on this disk"; break;
     case ErrorCode::io:
     case ErrorCode::not_found:
       advice = "; the directory must exist or be creatable, and be writable for this user (see storage.rootDirectory)";
@@ -77,10 +74,10 @@ Error explain_start(Error error, const std::string& root) {
     default: break;
   }
   error.message += advice;
-  return std::move(error).with_context("cannot start on the data in " + root);
+  return std::move(error).with_context("failed to start on the data directory " + root);
 }
 
-// What a reload cannot change.
+// Returns whether the configurations differ in a setting that a reload cannot change.
 bool needs_restart(const config::Config& a, const config::Config& b) {
   const auto tls = [](const config::Config& c) { return c.http.tls.value_or(http::TlsFiles{}); };
   const bool same_tls =
@@ -96,9 +93,10 @@ bool needs_restart(const config::Config& a, const config::Config& b) {
          a.cluster != b.cluster;
 }
 
-// Whether a reload would take all rules away, or let everybody in, or keep all out who log in: the users of `fresh` may
-// need its TLS, which a reload does not change, and half a file that is still being written may lack any of them.
-bool opens_until_restart(const config::Http& now, const config::Http& fresh) {
+// Returns whether applying `fresh` without a restart would remove all access rules, admit all clients, or lock out all
+// users. The users of `fresh` may depend on its TLS settings, which a reload does not change, and a partly written file
+// may lack any of these sections.
+bool auth_change_needs_restart(const config::Http& now, const config::Http& fresh) {
   if (now.policy != nullptr && fresh.policy == nullptr) return true;
   if (!fresh.htpasswd.empty() || now.client_certificates()) return false;
   const bool had_login = !now.htpasswd.empty();
@@ -136,19 +134,20 @@ Application::~Application() {
 }
 
 Result<void> Application::start() {
-  for (const auto& warning : config_.warnings) log_.warn("configuration", {{"file", config_.file}, {"key", warning}});
+  for (const auto& warning : config_.warnings)
+    log_.warn("configuration warning", {{"path", config_.file}, {"warning", warning}});
   if (!config_.audit_output.empty()) {
     HANSA_TRY(audit_, ServerLog::open(clock_, {.level = LogLevel::info, .file = config_.audit_output, .text = false}));
   }
   watch_ = FileWatch::open();
   if (watch_->descriptor() < 0) {
-    log_.warn("changed files are noticed a little later: no inotify is left (raise fs.inotify.max_user_instances)");
+    log_.warn("failed to start inotify; polling for changed files instead (raise fs.inotify.max_user_instances)");
   }
-  watch_files();  // from before they are read: a start may take long
+  watch_files();  // Watch the files before reading them, because startup may take long.
   random_ = io::asio::real_random();
   disk_ = io::asio::posix_disk();
   const auto member = is_member(*disk_, config_, join_);
-  fitted_ = find_limits(config_.http.limits, member && *member, log_);
+  limits_ = find_limits(config_.http.limits, member && *member, log_);
   HANSA_TRY(auto settings, auth_settings(config_, log_));
   loops_ = std::make_unique<io::asio::EventLoops>();
   HANSA_CHECK(start_node());
@@ -159,10 +158,10 @@ Result<void> Application::start() {
 }
 
 Result<void> Application::start_node() {
-  HANSA_CHECK(refuse_own_names(config_.storage.root));
-  if (const auto user = user_beside_root(config_.storage.root); !user.empty()) {
-    log_.warn("running as root on the data of another user, who will not be able to read what is written now",
-              {{"root", config_.storage.root}, {"user", user}});
+  HANSA_CHECK(check_reserved_names(config_.storage.root));
+  if (const auto user = foreign_owner(config_.storage.root); !user.empty()) {
+    log_.warn("running as root on another user's data directory; that user will not be able to read new files",
+              {{"path", config_.storage.root}, {"user", user}});
   }
   node::Ports ports{.disk = *disk_,
                     .clock = clock_,
@@ -171,23 +170,23 @@ Result<void> Application::start_node() {
                     .log = log_,
                     .traffic = &traffic_};
   node::Options options = node_options(config_);
-  options.open_blobs = fitted_.open_blobs;
-  options.max_uploads = fitted_.limits.uploads;
-  options.max_uploads_per_client = fitted_.limits.uploads_per_client;
-  options.max_upload_bytes = fitted_.limits.upload_bytes;
-  options.max_upload_bytes_per_client = fitted_.limits.upload_bytes_per_client;
-  const auto stop = [this] { return start_is_to_stop(); };
+  options.open_blobs = limits_.open_blobs;
+  options.max_uploads = limits_.limits.uploads;
+  options.max_uploads_per_client = limits_.limits.uploads_per_client;
+  options.max_upload_bytes = limits_.limits.upload_bytes;
+  options.max_upload_bytes_per_client = limits_.limits.upload_bytes_per_client;
+  const auto stop = [this] { return should_abort_start(); };
   HANSA_TRY(const bool member, is_member(*disk_, config_, join_));
   if (member) {
     const ClusterEnvironment environment{
         .disk = *disk_, .clock = clock_, .random = *random_, .loops = *loops_, .log = log_, .traffic = traffic_};
     HANSA_TRY(cluster_, ClusterBootstrap::open(environment, config_, join_, stop));
-    cluster_->give(ports);
+    cluster_->provide_ports(ports);
     options.cluster = cluster_->options();
   }
-  options.on_metadata_thread = io::asio::give_way;
+  options.on_metadata_thread = io::asio::lower_priority;
   Result<std::unique_ptr<node::Node>> started = make_error(ErrorCode::internal, "the node did not start");
-  io::asio::run_until_told(loops_->executor(0), start_into(ports, std::move(options), &started), stop);
+  io::asio::run_until_stopped(loops_->executor(0), start_into(ports, std::move(options), &started), stop);
   if (!started && started.error().code == ErrorCode::cancelled) return std::move(started).error();
   if (!started) return explain_start(std::move(started).error(), config_.storage.root);
   node_ = std::move(*started);
@@ -195,27 +194,28 @@ Result<void> Application::start_node() {
   return {};
 }
 
-// A start may take hours, with images to take in or a quorum that is away, and a manager of services ends one that does
-// not say that it goes on.
-bool Application::start_is_to_stop() {
+// Startup may take hours if it imports images or waits for a quorum. The service manager kills a process that does not
+// extend its startup timeout.
+bool Application::should_abort_start() {
   const io::MonotonicTime now = clock_.monotonic();
-  const bool told = told_to_stop();
-  if (!told && now >= extend_from_) {  // it would put off the end as well
-    say("EXTEND_TIMEOUT_USEC=60000000");
+  const bool stop_requested = stop_signal_pending();
+  if (!stop_requested && now >= extend_from_) {  // After a stop signal, an extension would also delay the stop timeout.
+    notify("EXTEND_TIMEOUT_USEC=60000000");
     extend_from_ = now + 10s;
   }
-  return told;
+  return stop_requested;
 }
 
 Result<void> Application::import_layouts() {
-  // Through the other members of a cluster clients go on changing what the next start would take in anew.
-  const auto stop = [this] { return start_is_to_stop() && !cluster_; };
-  const ImportOptions options{.source = config_.storage.root,
-                              .repository = {},
-                              .in_use = node_->status().repositories > 0,
-                              .shared = cluster_ != nullptr,
-                              .stop = stop};
-  return import_at_start(node_->registry(), loops_->executor(0), options, log_);
+  // A cluster member does not interrupt the import. Clients could change the imported images through other members, and
+  // the next start would import them again.
+  const auto stop = [this] { return should_abort_start() && !cluster_; };
+  const importer::ImportOptions options{.source = config_.storage.root,
+                                        .repository = {},
+                                        .in_use = node_->status().repositories > 0,
+                                        .shared = cluster_ != nullptr,
+                                        .stop = stop};
+  return importer::import_at_start(node_->registry(), loops_->executor(0), options, log_);
 }
 
 Result<void> Application::listen() {
@@ -236,15 +236,15 @@ Result<void> Application::listen() {
                          .cluster = [this] { return node_->cluster_status(); },
                          .audit = audit_.get()};
   http::ServerOptions options;
-  // All addresses are those of IPv6 too, as for zot.
+  // As in zot, "0.0.0.0" includes all IPv6 addresses.
   options.address = config_.http.address == "0.0.0.0" ? "" : config_.http.address;
   options.port = config_.http.port;
   options.tls = config_.http.tls;
   options.limits.transfer_timeout = config_.http.transfer_timeout;
-  options.limits.least_progress = http::least_progress_of_clients;
-  options.limits.connections = fitted_.limits.connections;
-  options.limits.connections_per_client = fitted_.limits.connections_per_client;
-  options.limits.files = fitted_.connection_files;
+  options.limits.min_progress = http::client_min_progress;
+  options.limits.connections = limits_.limits.connections;
+  options.limits.connections_per_client = limits_.limits.connections_per_client;
+  options.limits.files = limits_.connection_files;
   options.traffic = &traffic_;
   http::Handler handler = api::make_handler(std::move(services), api::distribution::routes());
   HANSA_TRY(server_, http::listen(*loops_, std::move(options), std::move(handler), log_));
@@ -254,17 +254,18 @@ Result<void> Application::listen() {
 }
 
 Result<void> Application::open_admin_socket() {
-  control_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
-  control_services_ = std::make_unique<AdminServices>(AdminServices{
+  admin_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
+  admin_services_ = std::make_unique<admin::AdminServices>(admin::AdminServices{
       .node = *node_, .clock = clock_, .log = log_, .cluster = [this](std::string verb, std::string argument) {
         return cluster_command(std::move(verb), std::move(argument));
       }});
-  auto control = AdminSocket::open(config_.storage.root);
-  if (!control) {  // not every file system has such files
-    log_.error("hansa scrub, gc and cluster cannot ask this server", {{"error", control.error().message}});
+  auto control = admin::AdminSocket::open(config_.storage.root);
+  if (!control) {  // Some file systems do not support Unix sockets.
+    log_.error("failed to open the admin socket; hansa scrub, gc, backup and cluster cannot reach this server",
+               {{"error", control.error().message}});
     return {};
   }
-  control_ = *std::move(control);
+  admin_socket_ = *std::move(control);
   return {};
 }
 
@@ -273,7 +274,7 @@ metrics::NodeNumbers Application::numbers() {
   metrics::NodeNumbers out{.ready = status.ready,
                            .uploads = status.uploads,
                            .uploads_refused = status.refused_uploads.all,
-                           .uploads_refused_clients = status.refused_uploads.of_clients,
+                           .uploads_refused_clients = status.refused_uploads.per_client,
                            .repositories = status.repositories,
                            .manifests = status.manifests,
                            .swept_blobs = status.swept_blobs,
@@ -287,13 +288,13 @@ metrics::NodeNumbers Application::numbers() {
                            .members = status.members,
                            .members_alive = status.members_alive,
                            .redirects = status.redirects};
-  out.copies = {.missing = status.missing_blobs + status.repair.owed + status.repair.but,
-                .missing_bytes = status.repair.bytes,
-                .left_out = status.repair.but,
-                .filled = status.repair.filled,
-                .filled_bytes = status.repair.filled_bytes,
-                .fetched = status.fetched_blobs,
-                .fetched_bytes = status.fetched_bytes};
+  out.replication = {.missing = status.missing_blobs + status.repair.pending + status.repair.exceptions,
+                     .missing_bytes = status.repair.bytes,
+                     .exceptions = status.repair.exceptions,
+                     .backfilled = status.repair.backfilled_blobs,
+                     .backfilled_bytes = status.repair.backfilled_bytes,
+                     .fetched = status.fetched_blobs,
+                     .fetched_bytes = status.fetched_bytes};
   if (status.metadata) {
     const auto& store = *status.metadata;
     out.metadata = metrics::MetadataNumbers{.reachable = store.reachable,
@@ -325,23 +326,22 @@ void Application::watch_files() {
 }
 
 void Application::reload() {
-  static_cast<void>(watch_->look());  // what is read from here on is at least as new
+  static_cast<void>(watch_->rescan());  // Record the file states first, so that a change during the reload is detected.
   bool all_read = true;
   if (!config_.file.empty()) {
     auto fresh = config::load(config_.file);
     all_read = fresh.has_value();
     if (!fresh) {
-      log_.error("the configuration is not read again; the old one stays in force", {{"error", fresh.error().message}});
+      log_.error("failed to reload the configuration; keeping the previous one", {{"error", fresh.error().message}});
     } else {
       if (needs_restart(config_, *fresh)) {
-        log_.warn("some changes of the configuration need a restart; they are not in force yet",
-                  {{"file", config_.file}});
+        log_.warn("some configuration changes take effect only after a restart", {{"path", config_.file}});
       }
-      if (opens_until_restart(config_.http, fresh->http)) {
+      if (auth_change_needs_restart(config_.http, fresh->http)) {
         log_.error(
-            "what the new configuration says of users needs a restart; until then the old users and rights stay in "
-            "force, for without them some could do what they may not, or nobody could log in",
-            {{"file", config_.file}});
+            "the new authentication settings need a restart; keeping the previous users and permissions, because a "
+            "partial change could grant too much access or lock out all users",
+            {{"path", config_.file}});
       } else {
         config_.http.policy = fresh->http.policy;
         config_.http.realm = fresh->http.realm;
@@ -352,29 +352,29 @@ void Application::reload() {
       log_.set_level(config_.log_level);
     }
   }
-  watch_files();  // perhaps another password file, and from before it is read
+  watch_files();  // The password file may have a new path. Watch it before reading it.
   if (auto settings = auth_settings(config_, log_)) {
     authenticator_->replace(std::move(*settings));
   } else {
     all_read = false;
-    log_.error("the users are not read again; the old ones stay in force", {{"error", settings.error().message}});
+    log_.error("failed to reload the password file; keeping the previous users", {{"error", settings.error().message}});
   }
   if (config_.http.tls) {
     const auto reloaded = server_->reload_tls();
     if (!reloaded) {
       all_read = false;
-      log_.error("the certificate is not read again; the old one stays in force",
+      log_.error("failed to reload the TLS certificate; keeping the previous one",
                  {{"error", reloaded.error().message}});
     }
   }
-  if (all_read) log_.info("loaded new configuration settings", {{"file", config_.file}});
+  if (all_read) log_.info("loaded new configuration settings", {{"path", config_.file}});
 }
 
 void Application::reopen_logs() {
   for (ServerLog* log : {&log_, audit_.get()}) {
     if (log == nullptr) continue;
     if (const auto reopened = log->reopen(); !reopened) {
-      log_.error("the log is not opened anew", {{"error", reopened.error().message}});
+      log_.error("failed to reopen the log file", {{"error", reopened.error().message}});
     }
   }
 }
@@ -386,45 +386,45 @@ io::Task<Result<std::string>> Application::cluster_command(std::string verb, std
   co_return co_await node_->cluster_operation(std::move(verb), std::move(argument));
 }
 
-void Application::accept_control() {
-  const int connection = control_->accept();
+void Application::accept_admin_connection() {
+  const int connection = admin_socket_->accept();
   if (connection < 0) return;
   loops_->executor(0).post(
-      [this, connection] { control_scope_->spawn("control", serve_control(connection, *control_services_)); });
+      [this, connection] { admin_scope_->spawn("control", admin::serve_connection(connection, *admin_services_)); });
 }
 
-void Application::say(std::string_view state) {
-  if (auto told = tell_service_manager(state); !told) {
-    log_.warn("the service manager cannot be told", {{"state", state}, {"error", told.error().message}});
+void Application::notify(std::string_view state) {
+  if (auto notified = notify_service_manager(state); !notified) {
+    log_.warn("failed to notify the service manager", {{"state", state}, {"error", notified.error().message}});
   }
 }
 
 void Application::run() {
   const sigset_t set = handled_signals();
   const int signals = ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-  // Not in a cluster, where other members wait for receipts and repairs, with deadlines (ADR 14).
-  if (!cluster_) loops_->put_pulls_first();
-  say("READY=1");
-  forget_start_pages();
+  // Cluster members do not prioritize pulls, because peers wait for receipts and repairs with deadlines (ADR 14).
+  if (!cluster_) loops_->prioritize_pulls();
+  notify("READY=1");
+  release_startup_pages();
   std::array<pollfd, 3> waits{{{.fd = signals, .events = POLLIN, .revents = 0},
-                               {.fd = control_ ? control_->descriptor() : -1, .events = POLLIN, .revents = 0},
+                               {.fd = admin_socket_ ? admin_socket_->descriptor() : -1, .events = POLLIN, .revents = 0},
                                {.fd = watch_->descriptor(), .events = POLLIN, .revents = 0}}};
-  std::optional<io::MonotonicTime> changed;  // since when there are changes that are not read yet
-  io::MonotonicTime looked = clock_.monotonic();
-  bool delay = false;  // told by SIGTERM; who presses Ctrl-C does not want to wait
+  std::optional<io::MonotonicTime> changed;  // Time of the first change that has not been reloaded yet.
+  io::MonotonicTime last_poll = clock_.monotonic();
+  bool delay = false;  // Only SIGTERM delays the shutdown. Ctrl-C stops at once.
   while (true) {
-    const io::MonotonicTime next = changed ? *changed + settle_time : looked + look_interval;
+    const io::MonotonicTime next = changed ? *changed + settle_time : last_poll + poll_interval;
     const int ready = ::poll(waits.data(), waits.size(), milliseconds_of(next - clock_.monotonic()));
     if (ready < 0 && errno != EINTR) break;
-    // However much happens meanwhile: who writes all the time holds up neither.
+    // Check the deadline on every iteration, so that a stream of events cannot postpone the reload or the poll.
     const io::MonotonicTime now = clock_.monotonic();
     if (now >= next) {
       if (changed) {
         changed.reset();
         reload();
       } else {
-        looked = now;
-        if (watch_->look()) changed = now;
+        last_poll = now;
+        if (watch_->rescan()) changed = now;
       }
     }
     if (ready <= 0) continue;
@@ -438,22 +438,22 @@ void Application::run() {
       reopen_logs();
       reload();
     }
-    if ((waits[1].revents & POLLIN) != 0) accept_control();
-    if ((waits[2].revents & POLLIN) != 0 && watch_->take() && !changed) changed = clock_.monotonic();
+    if ((waits[1].revents & POLLIN) != 0) accept_admin_connection();
+    if ((waits[2].revents & POLLIN) != 0 && watch_->read_events() && !changed) changed = clock_.monotonic();
   }
   ::close(signals);
-  say("STOPPING=1");
+  notify("STOPPING=1");
   if (delay) begin_shutdown();
-  log_.info("shutting down: requests under way may finish", {});
+  log_.info("shutting down; waiting for running requests", {});
 }
 
-// Everything is answered for a while, but /readyz says no: balancers find out before a connection is refused (P12).
-// Another signal ends it.
+// Keeps serving for cluster.stopDelay while /readyz fails, so that load balancers remove this node before it refuses
+// connections (P12). A second signal ends the delay.
 void Application::begin_shutdown() {
   const io::Duration delay = config_.cluster.stop_delay;
   if (!cluster_ || delay == io::Duration::zero() || node_->status().members_alive < 2) return;
-  log_.info("stopping soon: /readyz says no, requests are still taken",
-            {{"cluster.stopDelay", config::format_duration(delay)}});
+  log_.info("preparing to stop; /readyz fails but requests are still served",
+            {{"stop_delay", config::format_duration(delay)}});
   ready_ = false;
   node_->begin_shutdown();
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(delay);
@@ -466,17 +466,17 @@ void Application::begin_shutdown() {
 
 void Application::stop() {
   ready_ = false;
-  if (node_) node_->begin_shutdown();  // the other members redirect nobody here any more
+  if (node_) node_->begin_shutdown();  // Makes the other members stop redirecting clients to this node.
   if (server_) server_->stop();
   listening_ = nullptr;
-  control_.reset();
-  if (control_scope_) io::asio::run_and_wait(loops_->executor(0), close_scope(control_scope_.get()));
-  control_scope_.reset();
+  admin_socket_.reset();
+  if (admin_scope_) close_and_wait(loops_->executor(0), *admin_scope_);
+  admin_scope_.reset();
   if (cluster_) cluster_->stop_listening();
   if (node_) io::asio::run_and_wait(loops_->executor(0), stop_node(node_.get()));
   if (cluster_) cluster_->close_peers();
   if (loops_) loops_->stop();
-  // The handler names the services, so it goes before them.
+  // The server's handler refers to the node, so destroy the server first.
   server_.reset();
   node_.reset();
   if (cluster_) cluster_->stop();

@@ -1,10 +1,14 @@
-// Application: one running registry: real ports, a node, its listener, and what the operator may ask of it.
+// Application is one running registry process. It owns the real I/O ports, the node, the HTTP listener and the admin
+// socket.
 //
-// start() brings everything up in order or explains what is in the way; run() serves until SIGINT or SIGTERM, and a
-// member of a cluster for cluster.stopDelay longer, while /readyz says no; stop() drains and takes everything down in
-// the reverse order. SIGHUP, or a change of the configuration, certificate, key or password file, reads them again:
-// what is wrong is logged and the old ones stay in force.
-// Lives on the main thread; signals must be blocked (block_signals) before the first thread starts.
+// start() brings the components up in order. run() serves until SIGINT or SIGTERM. After SIGTERM a cluster member keeps
+// serving for cluster.stopDelay while /readyz fails. stop() lets running requests finish and shuts the components down
+// in reverse order.
+//
+// SIGHUP, or a change to the configuration, certificate, key or password file, reloads these files. An invalid file is
+// logged and the previous settings stay in effect.
+//
+// Thread safety: use it on the main thread only, and call block_signals() before any other thread starts.
 #pragma once
 
 #include <atomic>
@@ -12,7 +16,9 @@
 #include <optional>
 #include <string>
 
+#include "admin/admin_socket.h"
 #include "auth/basic_authenticator.h"
+#include "config/config.h"
 #include "http/server/server.h"
 #include "io/asio/event_loops.h"
 #include "io/disk.h"
@@ -21,24 +27,22 @@
 #include "metrics/server_metrics.h"
 #include "node/node.h"
 #include "server/cluster_bootstrap.h"
-#include "config/config.h"
-#include "admin/admin_socket.h"
 #include "server/log.h"
 #include "server/open_files.h"
 #include "server/watch.h"
 
 namespace hansa::server {
 
-// Blocks SIGINT, SIGTERM and SIGHUP for this thread and all that it starts; SIGPIPE is ignored.
+// Blocks SIGINT, SIGTERM and SIGHUP in this thread and in all threads that it starts later, and ignores SIGPIPE.
 void block_signals();
 
-// What the node makes of a configuration.
+// Translates a configuration into the options of a node.
 node::Options node_options(const config::Config& config);
 
 class Application {
  public:
-  // `clock` and `log` outlive it.
-  // `join`: the URL of a cluster that this machine joins if it is in none yet; empty: none.
+  // `clock` and `log` must outlive this object. If `join` is a join URL and this machine is not in a cluster yet,
+  // start() joins that cluster.
   Application(config::Config config, io::Clock& clock, ServerLog& log, std::string join = {});
   ~Application();
 
@@ -51,40 +55,40 @@ class Application {
 
  private:
   Result<void> start_node();
-  bool start_is_to_stop();
+  bool should_abort_start();
   Result<void> import_layouts();
   Result<void> listen();
   Result<void> open_admin_socket();
   metrics::NodeNumbers numbers();
   void begin_shutdown();
-  void say(std::string_view state);  // to the service manager
+  void notify(std::string_view state);  // Sends `state` to the service manager and logs a failure.
   void reload();
   void reopen_logs();
-  void accept_control();
+  void accept_admin_connection();
   io::Task<Result<std::string>> cluster_command(std::string verb, std::string argument);
   void watch_files();
 
   config::Config config_;
-  Fitted fitted_;  // the limits in force
+  EffectiveLimits limits_;  // The effective limits.
   io::Clock& clock_;
   ServerLog& log_;
-  std::unique_ptr<ServerLog> audit_;  // null: none is kept
+  std::unique_ptr<ServerLog> audit_;  // Null if there is no audit log.
   std::unique_ptr<io::Random> random_;
   std::unique_ptr<io::Disk> disk_;
   io::Traffic traffic_;
   std::unique_ptr<io::asio::EventLoops> loops_;
   std::string join_;
-  std::unique_ptr<ClusterBootstrap> cluster_;  // null: a single node
+  std::unique_ptr<ClusterBootstrap> cluster_;  // Null on a single node.
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<auth::BasicAuthenticator> authenticator_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;
   std::atomic<bool> ready_ = false;
-  io::MonotonicTime extend_from_;  // the time that a start may take
+  io::MonotonicTime extend_from_;  // When to ask the service manager for more startup time next.
   std::unique_ptr<http::Server> server_;
-  std::atomic<http::Server*> listening_ = nullptr;  // for the metrics, which are older
-  std::unique_ptr<io::TaskScope> control_scope_;
-  std::unique_ptr<AdminServices> control_services_;
-  std::unique_ptr<AdminSocket> control_;
+  std::atomic<http::Server*> listening_ = nullptr;  // For the metrics, which are created before the server.
+  std::unique_ptr<io::TaskScope> admin_scope_;
+  std::unique_ptr<admin::AdminServices> admin_services_;
+  std::unique_ptr<admin::AdminSocket> admin_socket_;
   std::unique_ptr<FileWatch> watch_;
 };
 

@@ -33,7 +33,8 @@ Result<auth::AuthSettings> auth_settings(const config::Config& config, Logger& l
   const std::string& path = config.http.htpasswd;
   if (path.empty()) return settings;
   HANSA_TRY(settings.users, read_htpasswd(path));
-  for (const auto& warning : settings.users->warnings()) log.warn("htpasswd", {{"file", path}, {"warning", warning}});
+  for (const auto& warning : settings.users->warnings())
+    log.warn("htpasswd file warning", {{"path", path}, {"warning", warning}});
   return settings;
 }
 

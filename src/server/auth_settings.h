@@ -1,4 +1,4 @@
-// Who may come in, as a configuration and its password file say.
+// Builds the authentication settings from the configuration and its password file.
 #pragma once
 
 #include <string>
@@ -9,10 +9,11 @@
 
 namespace hansa::server {
 
-// io(config): it cannot be read, or is over 16 MiB. What was left out of it: Htpasswd::warnings().
+// Reads a password file. Htpasswd::warnings() lists the lines that were skipped. Fails with ErrorCode::io if the file
+// is unreadable or larger than 16 MiB.
 Result<auth::Htpasswd> read_htpasswd(const std::string& path);
 
-// With the password file, whose warnings go to `log`. Errors as read_htpasswd().
+// Returns the settings for `config` and logs the warnings of its password file. Fails like read_htpasswd().
 Result<auth::AuthSettings> auth_settings(const config::Config& config, Logger& log);
 
 }  // namespace hansa::server

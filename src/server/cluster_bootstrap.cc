@@ -3,55 +3,54 @@
 #include <algorithm>
 
 #include "blob/disk/headroom.h"
+#include "config/units.h"
+#include "crypto/mac.h"
 #include "io/wait.h"
+#include "managed_etcd/backup.h"
 #include "oci/digest.h"
 #include "pki/files.h"
 #include "pki/join.h"
 #include "pki/join_token.h"
-#include "crypto/mac.h"
-#include "config/units.h"
+#include "server/close_scope.h"
 #include "server/data_directory.h"
 #include "server/open_files.h"
-#include "managed_etcd/backup.h"
 
 namespace hansa::server {
 namespace {
 
-constexpr io::Duration join_again = std::chrono::seconds(1);
-constexpr io::Duration care_interval = std::chrono::seconds(5);
-// Each call has a limit of its own, longer for what takes longer: an fsync of a blob of many GiB.
+constexpr io::Duration join_retry_delay = std::chrono::seconds(1);
+constexpr io::Duration refresh_interval = std::chrono::seconds(5);
+// An upper bound only. Each call sets its own timeout, which can be long, for example for the fsync of a blob of many
+// GiB.
 constexpr io::Duration peer_answer_limit = std::chrono::hours(1);
 
-io::Task<void> close_scope(io::TaskScope* scope) {
-  co_await scope->close();
-}
-
-// One try; then a pause, so that the caller can look whether to go on.
+// Makes one attempt. After a transient failure it sleeps, so that the caller can retry at once.
 io::Task<void> try_join(http::Client* client, pki::JoinUrl url, std::string request, Result<std::string>* out) {
   *out = co_await peer::call_join(*client, url.address, url.fingerprint, std::move(request));
   if (*out || out->error().code == ErrorCode::denied || out->error().code == ErrorCode::invalid) co_return;
-  auto slept = co_await io::sleep_for(join_again);
+  auto slept = co_await io::sleep_for(join_retry_delay);
   if (!slept) *out = std::move(slept).error();
 }
 
-io::Task<void> ask_voters(managed_etcd::ManagedEtcd* keeper, managed_etcd::OwnStart own, Result<void>* out) {
-  *out = co_await keeper->fence(std::move(own), node::ClusterOptions().prefix);
+io::Task<void> run_stale_data_check(managed_etcd::ManagedEtcd* supervisor, managed_etcd::LocalIdentity own,
+                                    Result<void>* out) {
+  *out = co_await supervisor->check_stale_data(std::move(own), node::ClusterOptions().prefix);
 }
 
-node::VotersWord word_of(const managed_etcd::ManagedEtcd& keeper) {
-  node::VotersWord word;
-  const std::string json = keeper.status_json();
+node::VoterSummary voter_status_of(const managed_etcd::ManagedEtcd& supervisor) {
+  node::VoterSummary word;
+  const std::string json = supervisor.status_json();
   if (json.empty()) return word;
   word.json = json;
-  word.degraded = keeper.degraded();
-  word.needed = keeper.needed();
+  word.degraded = supervisor.degraded();
+  word.needed = supervisor.needed();
   return word;
 }
 
-// What must be the same on all members, as this one's configuration had it at the start: shown where it is not.
+// Returns the settings that must be equal on all members. The cluster status reports differences.
 std::map<std::string, std::string> rules_of(const config::Config& config) {
   const auto fingerprint = [](const std::string& text) {
-    constexpr std::size_t shown = 16;  // hexadecimal digits: enough to tell two apart
+    constexpr std::size_t shown = 16;  // Hexadecimal digits, enough to distinguish two values.
     return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text)).hex().substr(0, shown);
   };
   const std::string access = config.http.policy ? config.http.policy->canonical() : "everyone may do everything";
@@ -66,11 +65,10 @@ std::map<std::string, std::string> rules_of(const config::Config& config) {
 }
 
 Error not_a_member(const std::string& root) {
-  return make_error(
-      ErrorCode::invalid, Subject::config,
-      "this machine is in no cluster yet (there is no " + root +
-          "/cluster), but the configuration has \"cluster\". Found one with: hansa cluster init CONFIG; or "
-          "join one with: hansa serve --join URL CONFIG");
+  return make_error(ErrorCode::invalid, Subject::config,
+                    "this machine is not in a cluster yet (" + root +
+                        "/cluster does not exist), but the configuration has a \"cluster\" section. Create a cluster "
+                        "with: hansa cluster init CONFIG; or join one with: hansa serve --join URL CONFIG");
 }
 
 }  // namespace
@@ -105,40 +103,41 @@ std::vector<std::string> hosts_of(const config::Config& config) {
   std::vector<std::string> out{"localhost", "127.0.0.1"};
   const auto peer = config::parse_host_port(config.cluster.peer);
   std::string host = peer ? peer->host : "";
-  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);  // an address of IPv6 beside its port
+  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);  // Strip the brackets of an IPv6 address.
   if (!host.empty() && std::ranges::find(out, host) == out.end()) out.push_back(host);
   return out;
 }
 
-// A reload changes the policy of the configuration while other threads ask for the rules.
+// The rules are copied here because a reload changes the configuration's policy while other threads read them.
 ClusterBootstrap::ClusterBootstrap(ClusterEnvironment environment, const config::Config& config)
-    : e_(environment), config_(config), rules_(rules_of(config)) {}
+    : env_(environment), config_(config), rules_(rules_of(config)) {}
 
-Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironment environment, const config::Config& config,
-                                                         const std::string& join, const std::function<bool()>& stop) {
+Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironment environment,
+                                                                 const config::Config& config, const std::string& join,
+                                                                 const std::function<bool()>& stop) {
   std::unique_ptr<ClusterBootstrap> parts(new ClusterBootstrap(environment, config));
   const std::string& root = config.storage.root;
   HANSA_CHECK(environment.disk.make_directories(root));
-  // A server that runs here already would lose what it is told from now on: its database takes one process.
+  // Lock before opening any database. A database allows one process, so a server that already runs here would lose
+  // writes.
   HANSA_TRY(auto lock, environment.disk.lock(root));
   HANSA_TRY(parts->identity_, node::prepare_identity(environment.disk, environment.random, root));
   HANSA_TRY(parts->directory_, pki::read_cluster_directory(environment.disk, root));
-  // One with a view was a member before, and the database of a registry that it was earlier may still lie there.
+  // A machine with view.db was a member before. It may still have the database from its time as a single node.
   const bool first = !parts->directory_ && (!join.empty() || !environment.disk.info(root + "/view.db"));
-  if (first) HANSA_CHECK(refuse_registry(environment.disk, environment.clock, environment.log, root));
+  if (first) HANSA_CHECK(check_no_local_images(environment.disk, environment.clock, environment.log, root));
   if (!join.empty()) HANSA_CHECK(parts->directory_ ? parts->check_joined(join) : parts->join(join, stop));
-  lock.reset();  // the node takes it for good
+  lock.reset();  // The node takes the lock again and keeps it.
   if (parts->directory_) {
     parts->secret_ = parts->directory_->secret;
   } else if (!config.cluster.hash_key.empty()) {
     parts->secret_ = crypto::hmac_sha256_hex(config.cluster.hash_key, "hansa cluster secret");
   } else {
-    return make_error(
-        ErrorCode::invalid, Subject::config,
-        "cluster.hashKey is missing; members on an etcd of your own prove to each other who they are by it");
+    return make_error(ErrorCode::invalid, Subject::config,
+                      "cluster.hashKey is missing; with an external etcd, members use it to authenticate each other");
   }
   HANSA_CHECK(parts->open_metadata(stop));
-  parts->loaded_ = parts->certificates_now();
+  parts->loaded_ = parts->certificate_fingerprints();
   HANSA_CHECK(parts->open_peers());
   return parts;
 }
@@ -157,48 +156,50 @@ Result<void> ClusterBootstrap::join(const std::string& url, const std::function<
   request.url = config_.cluster.url;
   request.etcd_host = etcd_settings(config_, identity_.node).host;
   request.etcd_peer_port = config_.cluster.managed.peer_port;
-  HANSA_TRY(const auto client, http::Client::make(e_.loops, {}));
-  bool told = false;
+  HANSA_TRY(const auto client, http::Client::make(env_.loops, {}));
+  bool logged = false;
   while (true) {
     Result<std::string> answer = make_error(ErrorCode::internal, "no answer");
-    io::asio::run_until_told(e_.loops.executor(0), try_join(client.get(), target, encode(request), &answer), stop);
+    io::asio::run_until_stopped(env_.loops.executor(0), try_join(client.get(), target, encode(request), &answer), stop);
     if (answer) {
-      HANSA_TRY(const auto joined, pki::decode_join_answer(*answer));
-      HANSA_CHECK(pki::keep_join_answer(e_.disk, config_.storage.root, joined, key));
-      e_.log.info("joined the cluster", {{"cluster", joined.directory.cluster}, {"node", identity_.node}});
+      HANSA_TRY(const auto joined, pki::decode_join_response(*answer));
+      HANSA_CHECK(pki::save_join_response(env_.disk, config_.storage.root, joined, key));
+      env_.log.info("joined the cluster", {{"cluster", joined.directory.cluster}, {"node", identity_.node}});
       directory_ = joined.directory;
       return {};
     }
     if (answer.error().code == ErrorCode::cancelled) return std::move(answer).error();
     const bool final = answer.error().code == ErrorCode::denied || answer.error().code == ErrorCode::invalid;
     if (final) return std::move(answer).error().with_context("joining through " + target.address);
-    if (!std::exchange(told, true)) {
-      e_.log.warn("waiting for the cluster to answer", {{"member", target.address}, {"error", answer.error().message}});
+    if (!std::exchange(logged, true)) {
+      env_.log.warn("failed to join the cluster; retrying",
+                    {{"address", target.address}, {"error", answer.error().message}});
     }
   }
 }
 
-// Service files keep the URL of the first start, also after the cluster had to begin anew (recover).
+// Service files keep the join URL of the first start, even after `hansa cluster recover` has created a new cluster. An
+// expired URL of another cluster is therefore not an error.
 Result<void> ClusterBootstrap::check_joined(const std::string& url) const {
   HANSA_TRY(const auto target, pki::parse_join_url(url));
   const std::string& root = config_.storage.root;
-  HANSA_TRY(const auto ca, pki::read_file(e_.disk, pki::cluster_paths(root).ca));
-  HANSA_TRY(const auto fingerprint, pki::authority_fingerprint(ca));
+  HANSA_TRY(const auto ca, pki::read_file(env_.disk, pki::cluster_paths(root).ca));
+  HANSA_TRY(const auto fingerprint, pki::ca_fingerprint(ca));
   if (target.fingerprint == fingerprint) return {};
-  if (target.expiry <= e_.clock.wall()) {
-    e_.log.warn("the join URL is an old one of another cluster, and is not heeded", {{"member", target.address}});
+  if (target.expiry <= env_.clock.wall()) {
+    env_.log.warn("ignoring an expired join URL of another cluster", {{"address", target.address}});
     return {};
   }
   return make_error(ErrorCode::conflict, Subject::config,
-                    "this machine belongs to another cluster than the join URL. To go on there, start it without the "
-                    "URL; to join the URL's cluster, move " +
+                    "the join URL belongs to a different cluster than this machine. To stay in the current cluster, "
+                    "start without the URL. To join the URL's cluster, move " +
                         root + "/cluster and " + root + "/etcd away first");
 }
 
 Result<void> ClusterBootstrap::open_metadata(const std::function<bool()>& stop) {
   runtime_ = std::make_unique<meta::etcd::GrpcRuntime>();
   if (config_.cluster.etcd) return {};
-  managed_etcd::KeeperOptions options;
+  managed_etcd::SupervisorOptions options;
   options.etcd = etcd_settings(config_, identity_.node);
   options.node = identity_.node;
   options.disk = identity_.disk;
@@ -207,28 +208,30 @@ Result<void> ClusterBootstrap::open_metadata(const std::function<bool()>& stop) 
   options.endpoints = directory_->endpoints;
   options.snapshot_interval = config_.cluster.managed.snapshot_interval;
   options.snapshot_directory = pki::cluster_paths(config_.storage.root).directory + "/snapshots";
-  const blob::disk::Headroom headroom(e_.disk, config_.storage.root, node::headroom_beside_etcd);
-  options.room = [headroom](std::uint64_t bytes) { return headroom.check(bytes); };
-  HANSA_CHECK(mind_certificate());
-  keeper_ = std::make_unique<managed_etcd::ManagedEtcd>(managed_etcd::ManagedEtcd::Ports{.disk = e_.disk,
-                                                                             .clock = e_.clock,
-                                                                             .log = e_.log,
-                                                                             .maintenance = runtime_->maintenance(),
-                                                                             .channels = runtime_->channels()},
-                                                  std::move(options));
-  HANSA_TRY(const bool ask, keeper_->must_ask());
+  const blob::disk::Headroom headroom(env_.disk, config_.storage.root, node::managed_etcd_headroom);
+  options.check_space = [headroom](std::uint64_t bytes) { return headroom.check(bytes); };
+  HANSA_CHECK(renew_certificate_if_needed());
+  etcd_ = std::make_unique<managed_etcd::ManagedEtcd>(
+      managed_etcd::ManagedEtcd::Ports{.disk = env_.disk,
+                                       .clock = env_.clock,
+                                       .log = env_.log,
+                                       .maintenance = runtime_->maintenance(),
+                                       .channels = runtime_->channels()},
+      std::move(options));
+  HANSA_TRY(const bool ask, etcd_->needs_stale_data_check());
   if (ask) {
-    Result<void> asked = make_error(ErrorCode::internal, "nobody was asked");
-    managed_etcd::OwnStart own{.node = identity_.node,
-                         .disk = identity_.disk,
-                         .boot = identity_.boot,
-                         .next = identity_.next,
-                         .at = identity_.at,
-                         .marks = identity_.marks};
-    io::asio::run_until_told(e_.loops.executor(0), ask_voters(keeper_.get(), std::move(own), &asked), stop);
+    Result<void> asked = make_error(ErrorCode::internal, "the stale-data check did not run");
+    managed_etcd::LocalIdentity own{.node = identity_.node,
+                                    .disk = identity_.disk,
+                                    .boot = identity_.boot,
+                                    .next = identity_.next,
+                                    .at = identity_.at,
+                                    .marks = identity_.marks};
+    io::asio::run_until_stopped(env_.loops.executor(0), run_stale_data_check(etcd_.get(), std::move(own), &asked),
+                                stop);
     HANSA_CHECK(std::move(asked));
   }
-  return keeper_->open();
+  return etcd_->open();
 }
 
 Result<void> ClusterBootstrap::open_peers() {
@@ -236,8 +239,8 @@ Result<void> ClusterBootstrap::open_peers() {
   peer::PeerOptions options;
   options.self = io::NodeId(identity_.node);
   options.secret = secret_;
-  options.traffic = &e_.traffic;
-  options.limits.answer_timeout = peer_answer_limit;
+  options.traffic = &env_.traffic;
+  options.limits.response_timeout = peer_answer_limit;
   if (directory_ && directory_->managed) {
     options.tls = peer::PeerTls{.ca = paths.ca, .certificate = paths.certificate, .key = paths.key};
   } else if (config_.cluster.tls) {
@@ -245,22 +248,22 @@ Result<void> ClusterBootstrap::open_peers() {
     options.tls = peer::PeerTls{.ca = tls.ca, .certificate = tls.certificate, .key = tls.key};
     options.identity_is_host = true;
   }
-  HANSA_TRY(peers_, peer::HttpPeers::make(e_.loops, e_.random, std::move(options),
+  HANSA_TRY(peers_, peer::HttpPeers::make(env_.loops, env_.random, std::move(options),
                                           [this](const io::NodeId& id) { return peer_directory_.find(id); }));
   http::ServerOptions listen;
   const auto peer = config::parse_host_port(config_.cluster.peer);
   if (!peer) return make_error(ErrorCode::invalid, Subject::config, "cluster.node.peer is missing: host:port");
-  // Any address: of IPv6, too, for a name may have only such a one.
+  // "0.0.0.0" includes IPv6, because a host name may have only an IPv6 address.
   listen.address = config_.cluster.listen == "0.0.0.0" ? "" : config_.cluster.listen;
   listen.port = peer->port;
   listen.tls = peers_->server_tls();
-  listen.traffic = &e_.traffic;
+  listen.traffic = &env_.traffic;
   listen.limits.connections = member_connections(raise_open_files());
-  listen.limits.connections_per_client = share_of_one(listen.limits.connections);
+  listen.limits.connections_per_client = default_client_quota(listen.limits.connections);
   peer::JoinHandler join = [this](std::string request, std::string client) {
-    return answer_join(std::move(request), std::move(client));
+    return handle_join(std::move(request), std::move(client));
   };
-  auto listening = http::listen(e_.loops, std::move(listen), peers_->handler(std::move(join)), e_.log);
+  auto listening = http::listen(env_.loops, std::move(listen), peers_->handler(std::move(join)), env_.log);
   if (!listening) return std::move(listening).error().with_context("cluster.node.peer " + config_.cluster.peer);
   listener_ = std::move(*listening);
   return {};
@@ -284,10 +287,10 @@ node::ClusterOptions ClusterBootstrap::options() const {
     out.prefix = etcd.prefix;
     out.quota = etcd.quota;
   } else {
-    out.endpoints = keeper_->endpoints();
+    out.endpoints = etcd_->endpoints();
     out.quota = config_.cluster.managed.quota;
   }
-  if (keeper_) out.voters = [keeper = keeper_.get()] { return word_of(*keeper); };
+  if (etcd_) out.voters = [supervisor = etcd_.get()] { return voter_status_of(*supervisor); };
   out.url = config_.cluster.url;
   out.peer = config_.cluster.peer;
   if (directory_) out.cluster = directory_->cluster;
@@ -295,49 +298,50 @@ node::ClusterOptions ClusterBootstrap::options() const {
   out.rules = rules_;
   out.max_staleness = config_.cluster.max_staleness;
   out.route = config_.cluster.route;
-  out.fill_rate = config_.cluster.fill_rate;
-  out.fills = config_.cluster.fills;
+  out.backfill_rate = config_.cluster.backfill_rate;
+  out.backfill_concurrency = config_.cluster.backfill_concurrency;
   return out;
 }
 
-void ClusterBootstrap::give(node::Ports& ports) {
+void ClusterBootstrap::provide_ports(node::Ports& ports) {
   ports.peers = peers_.get();
   ports.peer_directory = &peer_directory_;
   ports.channels = runtime_->channels();
-  if (!keeper_) return;
-  // The node may wait for this machine's etcd, and what minds it later waits for the node.
-  scope_ = std::make_unique<io::TaskScope>(e_.loops.executor(0));
-  e_.loops.executor(0).post([this] { keeper_->mind_start(*scope_); });
+  if (!etcd_) return;
+  // The node's startup may wait for the local etcd, and the regular supervision needs a started node. So supervise etcd
+  // separately until then.
+  scope_ = std::make_unique<io::TaskScope>(env_.loops.executor(0));
+  env_.loops.executor(0).post([this] { etcd_->supervise_during_startup(*scope_); });
 }
 
 void ClusterBootstrap::end_tasks() {
-  if (scope_) io::asio::run_and_wait(e_.loops.executor(0), close_scope(scope_.get()));
+  if (scope_) close_and_wait(env_.loops.executor(0), *scope_);
   scope_.reset();
 }
 
 void ClusterBootstrap::run(node::Node& node) {
   node_ = &node;
   end_tasks();
-  scope_ = std::make_unique<io::TaskScope>(e_.loops.executor(0));
-  if (keeper_) {
-    // The start may have found that this is another disk than its files say.
-    const auto now = node::read_identity(e_.disk, config_.storage.root);
-    if (now && *now) keeper_->set_disk((*now)->disk);
+  scope_ = std::make_unique<io::TaskScope>(env_.loops.executor(0));
+  if (etcd_) {
+    // The node's startup may have detected a restored or copied disk and assigned a new disk id.
+    const auto now = node::read_identity(env_.disk, config_.storage.root);
+    if (now && *now) etcd_->set_disk((*now)->disk);
   }
-  e_.loops.executor(0).post([this, &node] {
-    if (keeper_) {
-      keeper_->run(*scope_, node.metadata(), node.catalog(), [&node](std::vector<meta::etcd::ChannelSettings> now) {
+  env_.loops.executor(0).post([this, &node] {
+    if (etcd_) {
+      etcd_->run(*scope_, node.metadata(), node.catalog(), [&node](std::vector<meta::etcd::ChannelSettings> now) {
         node.set_metadata_endpoints(std::move(now));
       });
     }
-    scope_->spawn("care", care_loop());
+    scope_->spawn("care", refresh_loop());
   });
 }
 
 void ClusterBootstrap::stop_listening() {
   if (listener_) listener_->stop();
   end_tasks();
-  if (keeper_) keeper_->forget();
+  if (etcd_) etcd_->detach();
 }
 
 void ClusterBootstrap::close_peers() {
@@ -346,57 +350,59 @@ void ClusterBootstrap::close_peers() {
 }
 
 void ClusterBootstrap::stop() {
-  keeper_.reset();
+  etcd_.reset();
   runtime_.reset();
 }
 
-// ---- joins, certificates, hints ---------------------------------------------------------------------------------
+// ---- Joins, backups and certificates ----
 
 Result<std::string> ClusterBootstrap::join_url() const {
   if (!directory_ || !directory_->managed) {
-    return make_error(ErrorCode::unsupported, Subject::request,
-                      "a cluster on an etcd of your own has no join URLs: give the new machine the same configuration");
+    return make_error(
+        ErrorCode::unsupported, Subject::request,
+        "a cluster with an external etcd has no join URLs; start the new machine with the same configuration");
   }
-  HANSA_TRY(const auto ca, pki::read_file(e_.disk, pki::cluster_paths(config_.storage.root).ca));
-  HANSA_TRY(const auto fingerprint, pki::authority_fingerprint(ca));
+  HANSA_TRY(const auto ca, pki::read_file(env_.disk, pki::cluster_paths(config_.storage.root).ca));
+  HANSA_TRY(const auto fingerprint, pki::ca_fingerprint(ca));
   const auto token =
-      pki::make_join_token(secret_, fingerprint, token_generation, e_.clock.wall() + pki::join_token_life);
+      pki::make_join_token(secret_, fingerprint, token_generation, env_.clock.wall() + pki::join_token_lifetime);
   return pki::join_url(config_.cluster.peer, token);
 }
 
-io::Task<Result<std::string>> ClusterBootstrap::answer_join(std::string text, std::string client) {
+io::Task<Result<std::string>> ClusterBootstrap::handle_join(std::string text, std::string client) {
   if (!directory_ || !directory_->managed) {
-    co_return make_error(ErrorCode::unsupported, Subject::request, "this cluster takes no machines by join URLs");
+    co_return make_error(ErrorCode::unsupported, Subject::request,
+                         "this cluster uses an external etcd and does not accept join URLs");
   }
   auto work = [this, &text]() -> Result<std::string> {
     HANSA_TRY(const auto request, pki::decode_join_request(text));
     const auto paths = pki::cluster_paths(config_.storage.root);
-    pki::JoinTerms terms;
+    pki::JoinContext terms;
     {
       const MutexLock guard(directory_mutex_);
       terms.directory = *directory_;
     }
     terms.generation = token_generation;
     terms.etcd_quota = config_.cluster.managed.quota;
-    terms.now = e_.clock.wall();
-    HANSA_TRY(terms.authority.certificate, pki::read_file(e_.disk, paths.ca));
-    HANSA_TRY(terms.authority.key, pki::read_file(e_.disk, paths.ca_key));
-    terms.directory.endpoints = keeper_->known();
-    HANSA_TRY(const auto answer, pki::answer_join(terms, request));
+    terms.now = env_.clock.wall();
+    HANSA_TRY(terms.authority.certificate, pki::read_file(env_.disk, paths.ca));
+    HANSA_TRY(terms.authority.key, pki::read_file(env_.disk, paths.ca_key));
+    terms.directory.endpoints = etcd_->known_urls();
+    HANSA_TRY(const auto answer, pki::handle_join(terms, request));
     return encode(answer);
   };
   auto answer = co_await io::blocking(io::Pool::auth, std::move(work));
   if (answer) {
-    e_.log.info("a machine joins", {{"address", client}});
+    env_.log.info("accepted a join request", {{"address", client}});
   } else {
-    e_.log.warn("a machine may not join", {{"address", client}, {"error", answer.error().message}});
+    env_.log.warn("rejected a join request", {{"address", client}, {"error", answer.error().message}});
   }
   co_return answer;
 }
 
 io::Task<Result<std::string>> ClusterBootstrap::backup(std::string file) {
   if (!file.starts_with('/')) {
-    co_return make_error(ErrorCode::invalid, Subject::request, "name the backup's file by its whole path");
+    co_return make_error(ErrorCode::invalid, Subject::request, "the backup file must be an absolute path");
   }
   const auto endpoints = options().endpoints;
   managed_etcd::BackupSource source;
@@ -404,13 +410,13 @@ io::Task<Result<std::string>> ClusterBootstrap::backup(std::string file) {
   HANSA_CO_TRY(source.maintenance, runtime_->maintenance()(endpoints.front()));
   source.prefix = options().prefix;
   source.cluster = directory_ ? directory_->cluster : "";
-  HANSA_CO_TRY(const auto info, co_await managed_etcd::backup(e_.disk, e_.clock, std::move(source), file));
-  co_return "the metadata up to revision " + std::to_string(info.revision) + " is in " + file + " (" +
-      std::to_string(info.size) + " bytes); blobs are not in it";
+  HANSA_CO_TRY(const auto info, co_await managed_etcd::backup(env_.disk, env_.clock, std::move(source), file));
+  co_return "wrote the metadata up to revision " + std::to_string(info.revision) + " to " + file + " (" +
+      std::to_string(info.size) + " bytes); the backup does not contain blobs";
 }
 
-// What the files of the peers' and of etcd's certificates hold, as one text. One that cannot be read is as if empty.
-std::string ClusterBootstrap::certificates_now() const {
+// Returns the concatenated hashes of the peer and etcd certificate files. An unreadable file counts as empty.
+std::string ClusterBootstrap::certificate_fingerprints() const {
   std::vector<std::string> files;
   if (directory_ && directory_->managed) {
     const auto paths = pki::cluster_paths(config_.storage.root);
@@ -425,71 +431,73 @@ std::string ClusterBootstrap::certificates_now() const {
   }
   std::string all;
   for (const auto& file : files) {
-    const auto text = file.empty() ? Result<std::string>(std::string()) : pki::read_file(e_.disk, file);
+    const auto text = file.empty() ? Result<std::string>(std::string()) : pki::read_file(env_.disk, file);
     all += oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text ? *text : std::string())).hex();
   }
   return all;
 }
 
-// Remembers where etcd is, for the next start; renews this member's certificate in time; and takes the certificates
-// into use that the files hold now, whoever wrote them. What fails is tried again.
-Result<void> ClusterBootstrap::care() {
+// Saves the etcd endpoints for the next start, renews this member's certificate when it is due, and reloads certificate
+// files that have changed. refresh_loop() retries after a failure.
+Result<void> ClusterBootstrap::refresh() {
   if (directory_ && directory_->managed) {
-    HANSA_CHECK(keep_endpoints());
-    HANSA_CHECK(mind_certificate());
+    HANSA_CHECK(save_endpoints());
+    HANSA_CHECK(renew_certificate_if_needed());
   }
-  std::string now = certificates_now();
+  std::string now = certificate_fingerprints();
   if (now == loaded_) return {};
   HANSA_CHECK(peers_->reload_tls());
   HANSA_CHECK(listener_->reload_tls());
   ++issue_;
-  if (keeper_) {
-    keeper_->renew_channels();
+  if (etcd_) {
+    etcd_->renew_channels();
   } else {
     node_->set_metadata_endpoints(options().endpoints);
   }
   loaded_ = std::move(now);
-  e_.log.info("the certificates of this member were read again", {});
+  env_.log.info("reloaded the cluster certificates", {});
   return {};
 }
 
-Result<void> ClusterBootstrap::keep_endpoints() {
-  const auto known = keeper_->known();
+Result<void> ClusterBootstrap::save_endpoints() {
+  const auto known = etcd_->known_urls();
   if (known == directory_->endpoints || known.empty()) return {};
   pki::ClusterDirectory directory = *directory_;
   directory.endpoints = known;
-  HANSA_CHECK(pki::write_cluster_directory(e_.disk, config_.storage.root, directory));
+  HANSA_CHECK(pki::write_cluster_directory(env_.disk, config_.storage.root, directory));
   const MutexLock guard(directory_mutex_);
   directory_->endpoints = known;
   return {};
 }
 
-// Whether it was renewed: in time, and when it does not name this machine as its configuration does now.
-Result<bool> ClusterBootstrap::mind_certificate() {
+// Renews the certificate if it expires soon or does not cover the configured host names. Returns whether it did.
+Result<bool> ClusterBootstrap::renew_certificate_if_needed() {
   const auto paths = pki::cluster_paths(config_.storage.root);
-  HANSA_TRY(const auto pem, pki::read_file(e_.disk, paths.certificate));
+  HANSA_TRY(const auto pem, pki::read_file(env_.disk, paths.certificate));
   HANSA_TRY(const auto info, pki::inspect_certificate(pem));
   const auto hosts = hosts_of(config_);
-  HANSA_TRY(const bool named, pki::names_all(pem, hosts));
-  if (named && !pki::renewal_due(info, e_.clock.wall())) return false;
-  pki::Authority authority;
-  HANSA_TRY(authority.certificate, pki::read_file(e_.disk, paths.ca));
-  HANSA_TRY(authority.key, pki::read_file(e_.disk, paths.ca_key));
-  HANSA_TRY(const auto key, pki::read_file(e_.disk, paths.key));
-  HANSA_TRY(const auto half, pki::public_key_of(key));
+  HANSA_TRY(const bool covers_hosts, pki::is_valid_for_hosts(pem, hosts));
+  if (covers_hosts && !pki::renewal_due(info, env_.clock.wall())) return false;
+  pki::CertificateAuthority authority;
+  HANSA_TRY(authority.certificate, pki::read_file(env_.disk, paths.ca));
+  HANSA_TRY(authority.key, pki::read_file(env_.disk, paths.ca_key));
+  HANSA_TRY(const auto key, pki::read_file(env_.disk, paths.key));
+  HANSA_TRY(const auto public_key, pki::public_key_of(key));
   HANSA_TRY(const auto fresh,
-            pki::issue_certificate(authority, {.node = identity_.node, .hosts = hosts}, half, e_.clock.wall()));
-  HANSA_CHECK(pki::replace_file(e_.disk, paths.certificate, fresh, io::OpenMode::create));
-  e_.log.info("this member's certificate was renewed", {});
+            pki::issue_certificate(authority, {.node = identity_.node, .hosts = hosts}, public_key, env_.clock.wall()));
+  HANSA_CHECK(pki::replace_file(env_.disk, paths.certificate, fresh, io::OpenMode::create));
+  env_.log.info("renewed this member's certificate", {});
   return true;
 }
 
-io::Task<void> ClusterBootstrap::care_loop() {
+io::Task<void> ClusterBootstrap::refresh_loop() {
   while (true) {
-    auto work = [this] { return care(); };
-    auto cared = co_await io::blocking(io::Pool::auth, std::move(work));
-    if (!cared) e_.log.error("the cluster's directory of this machine", {{"error", cared.error().message}});
-    auto slept = co_await io::sleep_for(care_interval);
+    auto work = [this] { return refresh(); };
+    auto refreshed = co_await io::blocking(io::Pool::auth, std::move(work));
+    if (!refreshed)
+      env_.log.error("failed to refresh the cluster certificates or the saved etcd endpoints; retrying",
+                     {{"error", refreshed.error().message}});
+    auto slept = co_await io::sleep_for(refresh_interval);
     if (!slept) co_return;
   }
 }

@@ -1,9 +1,14 @@
-// ClusterBootstrap: what a server needs to be a member of a cluster, beside the node: this machine's directory of the cluster,
-// the way to etcd (and etcd itself, where Hansa keeps it), the network of peers and its listener.
+// ClusterBootstrap sets up and owns what a cluster member needs besides the node: the cluster directory on disk, the
+// connection to etcd, the managed etcd process if there is one, and the peer network with its listener.
 //
-// open() -> [node starts with what this gives] -> run(node) -> ... -> stop_listening() -> [node stops] -> close_peers()
-// -> [the loops end] -> stop().
-// Main thread.
+// Call the methods in this order:
+// - open(), options() and provide_ports(), then start the node;
+// - run();
+// - stop_listening(), then stop the node;
+// - close_peers(), then stop the event loops;
+// - stop().
+//
+// Thread safety: call these on the main thread. join_url() and backup() are called from an event loop.
 #pragma once
 
 #include <atomic>
@@ -11,23 +16,23 @@
 #include <memory>
 #include <string>
 
+#include "base/mutex.h"
+#include "config/config.h"
 #include "http/server/server.h"
 #include "io/asio/event_loops.h"
 #include "io/disk.h"
 #include "io/scope.h"
 #include "io/traffic.h"
+#include "managed_etcd/supervisor.h"
 #include "meta/etcd/grpc_channel.h"
 #include "node/identity.h"
 #include "node/node.h"
 #include "peer/http_peers.h"
 #include "pki/cluster_directory.h"
-#include "config/config.h"
-#include "managed_etcd/supervisor.h"
-#include "base/mutex.h"
 
 namespace hansa::server {
 
-inline constexpr std::uint64_t token_generation = 1;  // of join tokens; all have this one
+inline constexpr std::uint64_t token_generation = 1;  // All join tokens have this generation.
 
 struct ClusterEnvironment {
   io::Disk& disk;
@@ -38,31 +43,35 @@ struct ClusterEnvironment {
   io::Traffic& traffic;
 };
 
-// Whether this machine is, or is to be, a member of a cluster.
+// Returns whether this machine is a cluster member or is about to become one. Fails with ErrorCode::invalid if the
+// configuration has a "cluster" section but the machine has neither created nor joined a cluster.
 Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::string& join);
 
-// The keeper's settings for this machine: where its etcd would lie and listen.
+// Returns the paths and addresses of this machine's managed etcd.
 managed_etcd::EtcdSettings etcd_settings(const config::Config& config, const std::string& node);
-// Host names and addresses by which a machine is reached, for its certificate.
+// Returns the host names and addresses that this machine's certificate must cover.
 std::vector<std::string> hosts_of(const config::Config& config);
 
 class ClusterBootstrap {
  public:
-  // `join`: a join URL, empty: none. It waits for an answer as long as `stop` does not say so.
+  // Joins the cluster first if `join` is a join URL. Waits for the cluster to respond until `stop` returns true.
   static Result<std::unique_ptr<ClusterBootstrap>> open(ClusterEnvironment environment, const config::Config& config,
-                                                    const std::string& join, const std::function<bool()>& stop);
+                                                        const std::string& join, const std::function<bool()>& stop);
   ~ClusterBootstrap();
 
   node::ClusterOptions options() const;
-  void give(node::Ports& ports);
+  // Fills in the cluster-related members of `ports`.
+  void provide_ports(node::Ports& ports);
+  // Starts the background tasks, once the node has started.
   void run(node::Node& node);
   void stop_listening();
-  void close_peers();  // while the loops run
-  void stop();         // after them
+  void close_peers();  // Call while the event loops still run.
+  void stop();         // Call after the event loops have stopped.
 
-  // A URL with which another machine may join, good for a day. unsupported: the cluster has no authority of its own.
+  // Returns a join URL that is valid for one day. Fails with ErrorCode::unsupported if the cluster uses an external
+  // etcd, because it then has no certificate authority.
   Result<std::string> join_url() const;
-  // Writes a backup of the metadata to `file` and <file>.json; says what it is of.
+  // Writes a metadata backup to `file` and <file>.json, and returns a summary for the operator.
   io::Task<Result<std::string>> backup(std::string file);
 
  private:
@@ -72,25 +81,25 @@ class ClusterBootstrap {
   Result<void> open_metadata(const std::function<bool()>& stop);
   Result<void> open_peers();
   void end_tasks();
-  io::Task<Result<std::string>> answer_join(std::string request, std::string client);
-  io::Task<void> care_loop();
-  Result<void> care();
-  Result<void> keep_endpoints();
-  std::string certificates_now() const;
-  Result<bool> mind_certificate();
+  io::Task<Result<std::string>> handle_join(std::string request, std::string client);
+  io::Task<void> refresh_loop();
+  Result<void> refresh();
+  Result<void> save_endpoints();
+  std::string certificate_fingerprints() const;
+  Result<bool> renew_certificate_if_needed();
 
-  ClusterEnvironment e_;
+  ClusterEnvironment env_;
   const config::Config& config_;
-  const std::map<std::string, std::string> rules_;  // that must agree on all members, as they were at the start
+  const std::map<std::string, std::string> rules_;  // Startup values of the settings that all members must share.
   node::Identity identity_;
   std::optional<pki::ClusterDirectory> directory_;
-  Mutex directory_mutex_;               // of what changes in it: the endpoints
-  std::string loaded_;                    // certificates_now() of those in use
-  std::atomic<std::uint64_t> issue_ = 0;  // of the certificates for etcd
-  node::Node* node_ = nullptr;            // from run() on
+  Mutex directory_mutex_;                 // Protects directory_->endpoints, the only part that changes after open().
+  std::string loaded_;                    // certificate_fingerprints() of the certificates in use.
+  std::atomic<std::uint64_t> issue_ = 0;  // Incremented when the etcd client certificates change.
+  node::Node* node_ = nullptr;            // Set by run().
   std::string secret_;
   std::unique_ptr<meta::etcd::GrpcRuntime> runtime_;
-  std::unique_ptr<managed_etcd::ManagedEtcd> keeper_;
+  std::unique_ptr<managed_etcd::ManagedEtcd> etcd_;
   node::PeerDirectory peer_directory_;
   std::unique_ptr<peer::HttpPeers> peers_;
   std::unique_ptr<http::Server> listener_;

@@ -1,14 +1,14 @@
 #include "server/data_directory.h"
 
-#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
 #include <filesystem>
 
-#include "meta/sqlite/store.h"
 #include "importer/import.h"
+#include "io/asio/user_name.h"
+#include "meta/sqlite/store.h"
 
 namespace hansa::server {
 namespace {
@@ -22,45 +22,38 @@ Error name_taken(const fs::path& path) {
   const std::string root = path.parent_path().string();
   return make_error(ErrorCode::exists, Subject::file,
                     path.string() +
-                        " holds images of another registry, and Hansa keeps files of its own under this "
-                        "name. Nothing was changed. Take the images into another directory: set "
-                        "storage.rootDirectory to a new one and run hansa import " +
+                        " contains images of another registry, but Hansa needs this name for its own files. Nothing "
+                        "was changed. Set storage.rootDirectory to a new directory and run hansa import " +
                         root + " CONFIG");
 }
 
 }  // namespace
 
-std::string user_name(uid_t user) {
-  passwd entry{};
-  passwd* found = nullptr;
-  std::array<char, 4096> text{};
-  if (::getpwuid_r(user, &entry, text.data(), text.size(), &found) == 0 && found != nullptr) return entry.pw_name;
-  return "#" + std::to_string(user);
-}
-
-std::string user_beside_root(const std::string& root) {
+std::string foreign_owner(const std::string& root) {
   if (::geteuid() != 0) return {};
   struct stat info{};
-  // Each start writes disk.json anew: root's server may use a directory that was another's.
+  // Every start rewrites disk.json, so its owner is the user who last ran the server, even if the directory has another
+  // owner.
   const bool known = ::stat((root + "/disk.json").c_str(), &info) == 0 || ::stat(root.c_str(), &info) == 0;
-  return known && info.st_uid != 0 ? user_name(info.st_uid) : std::string();
+  return known && info.st_uid != 0 ? io::asio::user_name(info.st_uid) : std::string();
 }
 
-Result<void> refuse_root(const std::string& root) {
-  const std::string user = user_beside_root(root);
-  // A user without a name is none of this machine: it is a container's, and so is root here.
+Result<void> check_not_root(const std::string& root) {
+  const std::string user = foreign_owner(root);
+  // A user id without a name suggests a container, where running as root is normal.
   if (user.empty() || user.starts_with('#')) return {};
-  return make_error(ErrorCode::denied, Subject::file,
-                    root + " belongs to the user " + user +
-                        ", whose server could not read what root writes there. Run this as that user: sudo -u " + user +
-                        " hansa ...");
+  return make_error(
+      ErrorCode::denied, Subject::file,
+      root + " belongs to the user " + user +
+          ", whose server could not read files that root creates. Run the command as that user: sudo -u " + user +
+          " hansa ...");
 }
 
-Result<void> refuse_own_names(const std::string& root) {
+Result<void> check_reserved_names(const std::string& root) {
   const fs::path directory(root);
   std::error_code ignored;
-  // What was taken in is not needed any more.
-  if (fs::is_regular_file(directory / import_marker, ignored)) return {};
+  // The originals are no longer needed once they have been imported.
+  if (fs::is_regular_file(directory / importer::import_marker, ignored)) return {};
   for (const char* name : own_directories) {
     if (fs::exists(directory / name / "oci-layout", ignored)) return name_taken(directory / name);
   }
@@ -70,7 +63,7 @@ Result<void> refuse_own_names(const std::string& root) {
   return {};
 }
 
-Result<void> refuse_registry(io::Disk& disk, io::Clock& clock, Logger& log, const std::string& root) {
+Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log, const std::string& root) {
   const std::string database = root + "/hansa.db";
   if (!disk.info(database)) return {};
   meta::sqlite::StoreOptions options;
@@ -86,9 +79,9 @@ Result<void> refuse_registry(io::Disk& disk, io::Clock& clock, Logger& log, cons
   if (!has_images) return {};
   return make_error(ErrorCode::exists, Subject::file,
                     database +
-                        " holds images of a registry of its own, which a cluster that it joins would not know, and "
-                        "remove. Found the cluster on this machine (hansa cluster init), or start here with "
-                        "another storage.rootDirectory and copy the images into the cluster (skopeo sync)");
+                        " contains the images of a single-node registry, which would be deleted after joining a "
+                        "cluster. Create the cluster on this machine (hansa cluster init), or use another "
+                        "storage.rootDirectory and copy the images into the cluster (skopeo sync)");
 }
 
 }  // namespace hansa::server

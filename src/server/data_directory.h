@@ -1,4 +1,4 @@
-// What is looked at before anything is written into a data directory.
+// Safety checks that run before anything is written to a data directory.
 #pragma once
 
 #include <sys/types.h>
@@ -12,21 +12,20 @@
 
 namespace hansa::server {
 
-// As in /etc/passwd; "#1000" for one that has no name there, which sudo -u understands.
-std::string user_name(uid_t user);
+// If this process runs as root and `root` belongs to another user, returns that user's name. Otherwise returns an empty
+// string. That user's server could not read files that root creates.
+std::string foreign_owner(const std::string& root);
+// Fails with ErrorCode::denied if foreign_owner() names a local user. For commands that write to the data directory
+// directly.
+Result<void> check_not_root(const std::string& root);
 
-// Who uses this directory, where that is another user than root and this process is root's; else empty. What root writes
-// there the server of that user could not read any more.
-std::string user_beside_root(const std::string& root);
-// For commands that write into the directory themselves. denied: in that case, with the way out.
-Result<void> refuse_root(const std::string& root);
+// Fails with ErrorCode::exists if `root` is a zot root directory with a repository that has the name of one of Hansa's
+// own files or directories.
+Result<void> check_reserved_names(const std::string& root);
 
-// A root directory of zot may hold a repository that is named as one of Hansa's own directories or files there, and both would
-// write into it. exists: it does, with the way out.
-Result<void> refuse_own_names(const std::string& root);
-
-// Before a machine becomes a member of a cluster, whose catalog would not name the images of a registry that it was
-// alone: collection would remove them. exists: the database in this directory, which the caller has locked, has some.
-Result<void> refuse_registry(io::Disk& disk, io::Clock& clock, Logger& log, const std::string& root);
+// Fails with ErrorCode::exists if the single-node database in `root` contains images. Call it, with `root` locked,
+// before the machine joins a cluster: the cluster's catalog would not reference these images, so garbage collection
+// would delete them.
+Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log, const std::string& root);
 
 }  // namespace hansa::server

@@ -22,42 +22,42 @@ class DataDirectory : public ::testing::Test {
     fs::create_directories((directory / name).parent_path());
     std::ofstream(directory / name) << "text";
   }
-  const fs::path directory = fs::path(::testing::TempDir()) / ("data-folder-" + std::to_string(::getpid()));
+  const fs::path directory = fs::path(::testing::TempDir()) / ("data-directory-" + std::to_string(::getpid()));
 };
 
-TEST_F(DataDirectory, IsRefusedWhereAnotherRegistryHasImagesUnderOneOfItsNames) {
+TEST_F(DataDirectory, IsRejectedIfZotRepositoryUsesReservedName) {
   for (const char* name : {"staging/oci-layout", "cluster/oci-layout", "imported/app/oci-layout"}) {
     write("app/oci-layout");
     write("staging/web/oci-layout");
-    EXPECT_TRUE(refuse_own_names(directory));
+    EXPECT_TRUE(check_reserved_names(directory));
     write(name);
-    const auto refused = refuse_own_names(directory);
+    const auto refused = check_reserved_names(directory);
     ASSERT_FALSE(refused) << name;
     EXPECT_EQ(refused.error().code, ErrorCode::exists);
     fs::remove_all(directory);
   }
-  EXPECT_TRUE(refuse_own_names(directory)) << "one that is not there yet is fine";
+  EXPECT_TRUE(check_reserved_names(directory)) << "a missing directory is accepted";
 }
 
-TEST_F(DataDirectory, IsNoneOfRootsWhereAnotherUserHasIt) {
-  constexpr uid_t other = 65534;  // nobody
+TEST_F(DataDirectory, RootMayNotWriteToAnotherUsersDirectory) {
+  constexpr uid_t other = 65534;  // The conventional unprivileged user.
   constexpr uid_t nameless = 4'000'000;
-  EXPECT_TRUE(refuse_root(directory / "none"));
-  EXPECT_TRUE(refuse_root(directory));
-  if (::chown(directory.c_str(), other, other) != 0) GTEST_SKIP() << "only root can give a directory away";
-  EXPECT_EQ(refuse_root(directory).error().code, ErrorCode::denied);
+  EXPECT_TRUE(check_not_root(directory / "none"));
+  EXPECT_TRUE(check_not_root(directory));
+  if (::chown(directory.c_str(), other, other) != 0) GTEST_SKIP() << "only root can change the owner of a directory";
+  EXPECT_EQ(check_not_root(directory).error().code, ErrorCode::denied);
   ASSERT_EQ(::chown(directory.c_str(), nameless, nameless), 0);
-  EXPECT_EQ(user_beside_root(directory), "#4000000");
-  EXPECT_TRUE(refuse_root(directory)) << "as in a container, where root is nobody else's";
+  EXPECT_EQ(foreign_owner(directory), "#4000000");
+  EXPECT_TRUE(check_not_root(directory)) << "a user id without a name is accepted, as in a container";
   ASSERT_EQ(::chown(directory.c_str(), other, other), 0);
   write("disk.json");
-  EXPECT_TRUE(refuse_root(directory)) << "the server that uses it is root's";
+  EXPECT_TRUE(check_not_root(directory)) << "the server last ran as root";
 }
 
-TEST_F(DataDirectory, IsTakenOnceItsImagesWereTakenIn) {
+TEST_F(DataDirectory, ReservedNamesAreAcceptedAfterImport) {
   write("staging/oci-layout");
   write("imported");
-  EXPECT_TRUE(refuse_own_names(directory));
+  EXPECT_TRUE(check_reserved_names(directory));
 }
 
 }  // namespace

@@ -25,13 +25,13 @@ std::string_view level_name(LogLevel level) {
   return "info";
 }
 
-// From the project's directory on: "src/node/node.cc".
+// Returns the path relative to the project root, such as "src/node/node.cc".
 std::string_view short_path(std::string_view path) {
   const std::size_t at = path.rfind("/src/");
   return at == std::string_view::npos ? path : path.substr(at + 1);
 }
 
-// Letters that do nothing to a terminal. Others come escaped: C1 controls are valid UTF-8, and clients choose the text.
+// Only printable ASCII is written unescaped. Clients control the text, and C1 terminal controls are valid UTF-8.
 bool is_printable(char c) {
   return c >= 0x20 && c < 0x7F;
 }
@@ -44,7 +44,7 @@ struct FieldText {
   std::string operator()(double value) const {
     std::array<char, 32> text{};
     std::snprintf(text.data(), text.size(), "%.9g", value);
-    const bool number = value - value == 0;  // neither infinite nor NaN, which JSON has not
+    const bool number = value - value == 0;  // JSON cannot represent infinity or NaN.
     return number || !json ? text.data() : "null";
   }
   std::string operator()(const std::string& value) const {
@@ -59,7 +59,7 @@ std::shared_ptr<spdlog::sinks::sink> make_sink(const LogOptions& options) {
   if (options.file.empty()) {
     sink = std::make_shared<spdlog::sinks::stdout_sink_st>();
   } else {
-    // Made here first, since only the owner may read it.
+    // Create the file before spdlog does, so that only the owner can read it.
     const int made = ::open(options.file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (made >= 0) ::close(made);
     sink = std::make_shared<spdlog::sinks::basic_file_sink_st>(options.file);
@@ -72,9 +72,8 @@ Result<std::shared_ptr<spdlog::sinks::sink>> open_sink(const LogOptions& options
   try {
     return make_sink(options);
   } catch (const spdlog::spdlog_ex& error) {
-    return make_error(
-        ErrorCode::io, Subject::config,
-        "the log file cannot be appended to (log.output, log.audit): " + options.file + ": " + error.what());
+    return make_error(ErrorCode::io, Subject::config,
+                      "failed to open the log file (log.output, log.audit): " + options.file + ": " + error.what());
   }
 }
 
@@ -104,7 +103,11 @@ std::string json_string(std::string_view text) {
 
 Result<std::unique_ptr<ServerLog>> ServerLog::open(io::Clock& clock, LogOptions options) {
   std::unique_ptr<ServerLog> log(new ServerLog(clock, std::move(options)));
-  HANSA_TRY(log->sink_, open_sink(log->options_));
+  HANSA_TRY(auto sink, open_sink(log->options_));
+  {
+    const MutexLock lock(log->mutex_);
+    log->sink_ = std::move(sink);
+  }
   return log;
 }
 
@@ -139,7 +142,7 @@ std::string ServerLog::text_line(LogLevel level, std::string_view message, LogFi
   line += name;
   line += message;
   for (const LogField& field : fields) {
-    if (field.key == "headers") continue;  // too long to read
+    if (field.key == "headers") continue;  // Too long for a terminal.
     line += "  " + std::string(field.key) + '=' + std::visit(FieldText{.json = false}, field.value);
   }
   return line;
@@ -153,7 +156,7 @@ void ServerLog::write(LogLevel level, std::string_view message, LogFields fields
     sink_->log(record);
     sink_->flush();
   } catch (const spdlog::spdlog_ex& error) {
-    // A full disk must not stop the registry, and there is nowhere else to tell.
+    // A full disk must not stop the registry.
     std::fprintf(stderr, "hansa: cannot write the log: %s\n", error.what());
   }
 }

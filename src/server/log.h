@@ -1,9 +1,11 @@
-// ServerLog: the real Logger: JSON lines in zot's shape, or readable text where a terminal reads. Thread-safe.
+// ServerLog is the production Logger. It writes readable text for terminals, or JSON lines in zot's format:
 //
 //   {"time":"2026-08-01T10:00:00.123456789Z","level":"info","message":"...","field":"...","caller":"src/a/b.cc:12",
 //    "goroutine":4711}
 //
-// `goroutine` holds the thread's id: log collectors made for zot expect a number there.
+// `goroutine` is the thread id. The field keeps zot's name because log collectors set up for zot expect it.
+//
+// Thread safety: all methods are thread-safe.
 #pragma once
 
 #include <atomic>
@@ -11,9 +13,9 @@
 #include <string>
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "base/result.h"
 #include "io/clock.h"
-#include "base/mutex.h"
 
 namespace spdlog::sinks {
 class sink;
@@ -23,13 +25,13 @@ namespace hansa::server {
 
 struct LogOptions {
   LogLevel level = LogLevel::info;
-  std::string file;   // appended to, mode 0600 when made; empty: standard output
-  bool text = false;  // readable text instead of JSON
+  std::string file;   // Appended to, and created with mode 0600. Empty means standard output.
+  bool text = false;  // Write readable text instead of JSON.
 };
 
 class ServerLog final : public Logger {
  public:
-  // config: the file cannot be opened. `clock` outlives the log.
+  // Fails with ErrorCode::io if the file cannot be opened. `clock` must outlive the log.
   static Result<std::unique_ptr<ServerLog>> open(io::Clock& clock, LogOptions options);
   ~ServerLog() override;
 
@@ -37,7 +39,7 @@ class ServerLog final : public Logger {
   void write(LogLevel level, std::string_view message, LogFields fields, const std::source_location& where) override;
 
   void set_level(LogLevel level) { level_ = level; }
-  // Opens the file anew, for log rotation. On an error the old one stays in use.
+  // Reopens the file after log rotation. On failure the previous file stays in use.
   Result<void> reopen();
 
  private:
@@ -51,12 +53,12 @@ class ServerLog final : public Logger {
   const LogOptions options_;
   std::atomic<LogLevel> level_;
   Mutex mutex_;
-  std::shared_ptr<spdlog::sinks::sink> sink_;
+  std::shared_ptr<spdlog::sinks::sink> sink_ HANSA_GUARDED_BY(mutex_);
 };
 
-// RFC 3339 with nanoseconds, UTC.
+// Formats `time` as RFC 3339 in UTC with nanoseconds.
 std::string format_time(io::WallTime time);
-// A JSON string with its quotes, of printable ASCII. Bytes that are no UTF-8 are replaced.
+// Returns `text` as a quoted JSON string of printable ASCII. Invalid UTF-8 is replaced.
 std::string json_string(std::string_view text);
 
 }  // namespace hansa::server

@@ -35,7 +35,7 @@ class Log : public testing::Test {
   std::string directory;
 };
 
-TEST_F(Log, lines_are_json_in_zots_shape) {
+TEST_F(Log, WritesJsonLinesInZotFormat) {
   auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = false});
   log->debug("not shown");
   log->warn("a \"quoted\"\nmessage",
@@ -58,19 +58,20 @@ TEST_F(Log, lines_are_json_in_zots_shape) {
   EXPECT_EQ(info.st_mode & 0777U, 0600U);
 }
 
-TEST_F(Log, times_are_rfc3339_with_nanoseconds) {
+TEST_F(Log, FormatsTimeAsRfc3339WithNanoseconds) {
   const io::WallTime time(std::chrono::nanoseconds(1'786'000'000'123'456'789));
   EXPECT_EQ(format_time(time), "2026-08-06T07:06:40.123456789Z");
 }
 
-TEST_F(Log, text_is_for_people) {
+TEST_F(Log, WritesReadableText) {
   auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = true});
   log->info("serving", {{"root", "/a b"}, {"port", 5000}});
   EXPECT_THAT(lines("log").at(0), testing::HasSubstr("INFO  serving  root=\"/a b\"  port=5000"));
 }
 
-TEST_F(Log, what_a_client_sent_does_nothing_to_a_terminal) {
-  const std::string evil = "\x1B[2J\xC2\x9B[31m\x7F\r\n\xE2\x80\xAE\xFF";  // escapes of both kinds, breaks, a reversal
+TEST_F(Log, EscapesTerminalControlCharacters) {
+  // C0 and C1 escapes, line breaks and a right-to-left override.
+  const std::string evil = "\x1B[2J\xC2\x9B[31m\x7F\r\n\xE2\x80\xAE\xFF";
   for (const bool text : {true, false}) {
     auto log = *ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/log", .text = text});
     log->info("HTTP API", {{"path", evil}});
@@ -81,7 +82,7 @@ TEST_F(Log, what_a_client_sent_does_nothing_to_a_terminal) {
   EXPECT_EQ(nlohmann::json::parse(written[1])["path"], evil.substr(0, evil.size() - 1) + "\xEF\xBF\xBD");
 }
 
-TEST_F(Log, the_level_changes_and_a_rotated_file_is_opened_anew) {
+TEST_F(Log, ChangesLevelAndReopensRotatedFile) {
   auto log = *ServerLog::open(clock, {.level = LogLevel::error, .file = directory + "/log", .text = false});
   log->info("one");
   log->set_level(LogLevel::info);
@@ -93,7 +94,7 @@ TEST_F(Log, the_level_changes_and_a_rotated_file_is_opened_anew) {
   EXPECT_EQ(lines("log").size(), 1U);
 }
 
-TEST_F(Log, a_file_that_cannot_be_opened_is_named) {
+TEST_F(Log, OpenErrorNamesTheFile) {
   std::ofstream(directory + "/file") << "not a directory";
   const auto log = ServerLog::open(clock, {.level = LogLevel::info, .file = directory + "/file/log", .text = false});
   ASSERT_FALSE(log);

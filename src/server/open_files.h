@@ -1,5 +1,5 @@
-// The system's limit of open files, which bounds connections before any limit of ours does: a process often gets 1,024
-// of them, and a client that takes those keeps everybody out.
+// Fits the connection and upload limits to the process's limit of open files. That limit is often only 1,024, and a
+// client that exhausts it locks out all other clients.
 #pragma once
 
 #include <cstdint>
@@ -9,29 +9,29 @@
 
 namespace hansa::server {
 
-// Sets the limit of this process as high as it may be. Returns it.
+// Raises the soft limit of open files to the hard limit and returns the result.
 std::uint64_t raise_open_files();
 
-// How many connections members may have here, of so many open files; nobody else gets in beyond a TLS handshake, but
-// anybody who reaches the port may make those.
+// Returns the connection limit of the peer listener, given a limit of `files` open files. Only members get past the TLS
+// handshake, but any host that reaches the port can open connections.
 std::size_t member_connections(std::uint64_t files);
 
-struct Fitted {
-  config::Limits limits;             // each at most what is wanted
-  std::size_t open_blobs = 0;        // files that may be kept open for the next reader
-  std::size_t connection_files = 0;  // as http::Limits::files; 0: every connection can be at work at once
+struct EffectiveLimits {
+  config::Limits limits;             // No limit is higher than configured.
+  std::size_t open_blobs = 0;        // Blob files that may stay open for later readers.
+  std::size_t connection_files = 0;  // See http::Limits::files. 0 means that all connections can be active at once.
 
-  // How many connections can be at work at once, where no others wait.
-  std::size_t at_work() const;
+  // Returns how many connections can be active at once if there are no idle ones.
+  std::size_t max_active() const;
 };
 
-// Pure: what `files` open files leave room for. A connection needs its socket, and while it is at work the file that it
-// sends; an upload needs the file that it writes. Connections that wait never take all: a third of as many as there may
-// be can always be at work.
-Fitted fit(config::Limits wanted, std::uint64_t files);
+// Lowers `wanted` until it fits into `files` open files. A connection needs a socket and, while it is active, the file
+// that it sends. An upload needs the file that it writes. Idle connections cannot use up all files: a third of the
+// connection limit can always be active.
+EffectiveLimits fit_limits(config::Limits wanted, std::uint64_t files);
 
-// The limits in force for this process, whose limit of open files it raises. What the system does not allow is logged,
-// as a warning if somebody asked for it. `member`: of a cluster, whose other members need connections too.
-Fitted find_limits(const config::Limits& wanted, bool member, Logger& log);
+// Raises the limit of open files and returns the effective limits. Logs any reduction, as a warning if the operator
+// configured the limits. If `member` is set, reserves files for peer connections.
+EffectiveLimits find_limits(const config::Limits& wanted, bool member, Logger& log);
 
 }  // namespace hansa::server

@@ -6,33 +6,34 @@
 namespace hansa::server {
 namespace {
 
-TEST(OpenFiles, WithManyFilesTheLimitsStayAsTheyAreAndNothingIsCounted) {
+TEST(OpenFiles, LimitsAreUnchangedWithEnoughFiles) {
   for (const std::uint64_t files : {std::uint64_t{65'536}, std::uint64_t{RLIM_INFINITY}}) {
-    const Fitted fitted = fit(config::Limits{}, files);
-    EXPECT_EQ(fitted.limits, config::Limits{});
-    EXPECT_EQ(fitted.connection_files, 0U);
+    const EffectiveLimits effective = fit_limits(config::Limits{}, files);
+    EXPECT_EQ(effective.limits, config::Limits{});
+    EXPECT_EQ(effective.connection_files, 0U);
   }
 }
 
-TEST(OpenFiles, WhatIsAllowedFitsIntoTheFilesThatThereAre) {
+TEST(OpenFiles, LimitsFitIntoAvailableFiles) {
   for (const std::uint64_t files : {1'024U, 4'096U, 20'000U, 40'000U}) {
-    const auto [limits, open_blobs, connection_files] = fit(config::Limits{}, files);
+    const auto [limits, open_blobs, connection_files] = fit_limits(config::Limits{}, files);
     EXPECT_LT(connection_files + open_blobs + limits.uploads, files);
-    EXPECT_GE(connection_files, limits.connections + limits.connections / 3 - 1) << "some can be at work";
-    EXPECT_LE(limits.connections_per_client, share_of_one(limits.connections));
-    EXPECT_LE(limits.uploads_per_client, share_of_one(limits.uploads));
+    EXPECT_GE(connection_files, limits.connections + limits.connections / 3 - 1) << "some connections can be active";
+    EXPECT_LE(limits.connections_per_client, default_client_quota(limits.connections));
+    EXPECT_LE(limits.uploads_per_client, default_client_quota(limits.uploads));
     EXPECT_GT(limits.connections, files / 4);
   }
 }
 
-TEST(OpenFiles, WhoWantsNoLimitPerClientGetsNoneAndASmallOneStays) {
-  const config::Limits unlimited = fit({.connections_per_client = 0, .uploads_per_client = 0}, 1'024).limits;
+TEST(OpenFiles, UnlimitedAndSmallPerClientLimitsAreKept) {
+  const config::Limits unlimited = fit_limits({.connections_per_client = 0, .uploads_per_client = 0}, 1'024).limits;
   EXPECT_EQ(unlimited.connections_per_client, 0U);
   EXPECT_EQ(unlimited.uploads_per_client, 0U);
-  EXPECT_EQ(fit({.connections_per_client = 7, .uploads_per_client = 3}, 1'024).limits.connections_per_client, 7U);
+  EXPECT_EQ(fit_limits({.connections_per_client = 7, .uploads_per_client = 3}, 1'024).limits.connections_per_client,
+            7U);
 }
 
-TEST(OpenFiles, AreRaisedAsFarAsTheyMayBe) {
+TEST(OpenFiles, SoftLimitIsRaisedToHardLimit) {
   rlimit before{};
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
   rlimit low = before;

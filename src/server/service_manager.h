@@ -1,6 +1,6 @@
-// What a service manager (systemd's Type=notify, or anything that speaks its protocol) is told: one datagram to the
-// socket that NOTIFY_SOCKET names, as sd_notify(3) says. Without libsystemd, which brings five more libraries into a
-// process that listens on a network, a megabyte for one datagram (ADR 9).
+// Notifies a service manager such as systemd (Type=notify) with one datagram to NOTIFY_SOCKET, as described in
+// sd_notify(3). It avoids libsystemd, which would add five libraries and a megabyte to a network-facing process (ADR
+// 9).
 #pragma once
 
 #include <string_view>
@@ -9,8 +9,9 @@
 
 namespace hansa::server {
 
-// `state`: "READY=1", "STOPPING=1", "EXTEND_TIMEOUT_USEC=...". Nothing to do without NOTIFY_SOCKET. Never waits: io if
-// nobody takes it; invalid for an address that is neither an absolute path nor "@" and a name, or too long. Any thread.
-Result<void> tell_service_manager(std::string_view state);
+// Sends `state`, such as "READY=1", "STOPPING=1" or "EXTEND_TIMEOUT_USEC=...". Does nothing if NOTIFY_SOCKET is unset,
+// and never blocks. Fails with ErrorCode::io if the datagram is not accepted, and with ErrorCode::invalid if the
+// address is too long or is neither an absolute path nor "@name". Thread-safe.
+Result<void> notify_service_manager(std::string_view state);
 
 }  // namespace hansa::server

@@ -1,4 +1,4 @@
-// What systemd hears of a start and a stop.
+// Tests the sd_notify(3) protocol against a local socket.
 #include "server/service_manager.h"
 
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@
 namespace hansa::server {
 namespace {
 
-// A service manager's socket. `name`: as in NOTIFY_SOCKET.
+// Plays the service manager. `name` is the value of NOTIFY_SOCKET.
 class Listener {
  public:
   explicit Listener(const std::string& name) : socket_(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)) {
@@ -34,7 +34,7 @@ class Listener {
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
 
-  std::string heard() const {
+  std::string receive() const {
     std::array<char, 100> text{};
     const auto got = ::recv(socket_, text.data(), text.size(), MSG_DONTWAIT);
     return got < 0 ? "nothing" : std::string(text.data(), static_cast<std::size_t>(got));
@@ -53,32 +53,32 @@ class ServiceManager : public ::testing::Test {
   const std::string path_ = ::testing::TempDir() + "hansa-notify-" + std::to_string(::getpid());
 };
 
-TEST_F(ServiceManager, IsToldThroughItsSocket) {
+TEST_F(ServiceManager, NotifiesThroughSocketPath) {
   const Listener listener(path_);
-  EXPECT_TRUE(tell_service_manager("READY=1"));
-  EXPECT_EQ(listener.heard(), "READY=1");
-  EXPECT_TRUE(tell_service_manager("STOPPING=1"));
-  EXPECT_EQ(listener.heard(), "STOPPING=1");
+  EXPECT_TRUE(notify_service_manager("READY=1"));
+  EXPECT_EQ(listener.receive(), "READY=1");
+  EXPECT_TRUE(notify_service_manager("STOPPING=1"));
+  EXPECT_EQ(listener.receive(), "STOPPING=1");
 }
 
-TEST_F(ServiceManager, MayListenOnAnAbstractName) {
+TEST_F(ServiceManager, NotifiesThroughAbstractSocket) {
   const Listener listener("@hansa-notify-" + std::to_string(::getpid()));
-  EXPECT_TRUE(tell_service_manager("READY=1"));
-  EXPECT_EQ(listener.heard(), "READY=1");
+  EXPECT_TRUE(notify_service_manager("READY=1"));
+  EXPECT_EQ(listener.receive(), "READY=1");
 }
 
-TEST_F(ServiceManager, IsNotNeeded) {
-  EXPECT_TRUE(tell_service_manager("READY=1"));
+TEST_F(ServiceManager, DoesNothingWithoutNotifySocket) {
+  EXPECT_TRUE(notify_service_manager("READY=1"));
   ::setenv("NOTIFY_SOCKET", "", 1);
-  EXPECT_TRUE(tell_service_manager("READY=1"));
+  EXPECT_TRUE(notify_service_manager("READY=1"));
 }
 
-TEST_F(ServiceManager, ThatIsNotThereOrHasNoAddressIsAnError) {
+TEST_F(ServiceManager, FailsForMissingSocketOrInvalidAddress) {
   ::setenv("NOTIFY_SOCKET", path_.c_str(), 1);
-  EXPECT_EQ(tell_service_manager("READY=1").error().code, ErrorCode::io);
+  EXPECT_EQ(notify_service_manager("READY=1").error().code, ErrorCode::io);
   for (const std::string& bad : {std::string("relative"), std::string("@"), "/" + std::string(200, 'x')}) {
     ::setenv("NOTIFY_SOCKET", bad.c_str(), 1);
-    EXPECT_EQ(tell_service_manager("READY=1").error().code, ErrorCode::invalid) << bad;
+    EXPECT_EQ(notify_service_manager("READY=1").error().code, ErrorCode::invalid) << bad;
   }
 }
 

@@ -1,11 +1,10 @@
-// What of the program and its libraries only the start needed: pages that stay with the process though nothing runs
-// through them again, half of its memory at rest.
+// Releases the code pages that only startup needed. They make up half of an idle process's resident memory.
 #pragma once
 
 namespace hansa::server {
 
-// Gives back the pages of code and constants that this process has mapped. They are unchanged copies of files, so what
-// is needed again comes from the system's cache. Safe beside running threads.
-void forget_start_pages();
+// Drops all read-only pages of the program and its libraries from this process. They are clean copies of files, so the
+// kernel maps them again from the page cache on demand. Safe to call while other threads run.
+void release_startup_pages();
 
 }  // namespace hansa::server

@@ -9,29 +9,29 @@
 namespace hansa::server {
 namespace {
 
-// KiB of mapped files' unwritable pages that this process holds.
-std::uint64_t held_of_files() {
+// Returns the resident size of all read-only file mappings in KiB.
+std::uint64_t resident_file_kib() {
   std::ifstream maps("/proc/self/smaps");
   std::string line;
-  std::uint64_t held = 0;
+  std::uint64_t resident = 0;
   bool counts = false;
   while (std::getline(maps, line)) {
-    // "7f12-7f34 r-xp 00000000 fe:00 123 /usr/lib/x.so", then its figures, "Rss:  12 kB".
+    // A header such as "7f12-7f34 r-xp 00000000 fe:00 123 /usr/lib/x.so" precedes fields such as "Rss:  12 kB".
     const auto space = line.find(' ');
     if (line.starts_with("Rss:")) {
-      if (counts) held += std::stoull(line.substr(4));
+      if (counts) resident += std::stoull(line.substr(4));
     } else if (space != std::string::npos && line.substr(0, space).contains('-')) {
-      const std::string rights = line.substr(space + 1, 4);
-      counts = (rights == "r--p" || rights == "r-xp") && line.contains('/');
+      const std::string permissions = line.substr(space + 1, 4);
+      counts = (permissions == "r--p" || permissions == "r-xp") && line.contains('/');
     }
   }
-  return held;
+  return resident;
 }
 
-TEST(StartPages, AreGivenBackAndTheProgramGoesOn) {
-  const std::uint64_t before = held_of_files();
-  forget_start_pages();
-  EXPECT_LT(held_of_files(), before * 3 / 4);
+TEST(StartPages, ReleasingReducesResidentMemory) {
+  const std::uint64_t before = resident_file_kib();
+  release_startup_pages();
+  EXPECT_LT(resident_file_kib(), before * 3 / 4);
 }
 
 }  // namespace

@@ -12,7 +12,7 @@
 namespace hansa::server {
 namespace {
 
-constexpr std::size_t event_buffer = 16 * 1024;  // bytes; one event has at most 16 + 256
+constexpr std::size_t event_buffer = 16 * 1024;  // Bytes. One event needs at most 16 + 256.
 constexpr std::string_view kubernetes_link = "..data";
 
 }  // namespace
@@ -29,12 +29,12 @@ void FileWatch::add(const std::vector<std::string>& files) {
   for (const auto& file : files) {
     if (file.empty()) continue;
     if (!files_.contains(file)) files_.emplace(file, state_of(file));
-    // The file itself: it may be mounted there by itself, so that its directory tells nothing of it.
+    // Watch the file itself, because changes to a bind-mounted file cause no event in its directory.
     constexpr std::uint32_t own_events = IN_CLOSE_WRITE | IN_DELETE_SELF | IN_MOVE_SELF;
     static_cast<void>(::inotify_add_watch(descriptor_, file.c_str(), own_events));
     add_directory(file);
     std::error_code error;
-    const auto target = std::filesystem::canonical(file, error);  // behind links
+    const auto target = std::filesystem::canonical(file, error);  // Resolves symbolic links.
     if (!error && target != file) add_directory(target);
   }
 }
@@ -43,7 +43,7 @@ void FileWatch::add_directory(const std::filesystem::path& file) {
   names_.insert(file.filename().string());
   const std::string directory = file.has_parent_path() ? file.parent_path().string() : ".";
   constexpr std::uint32_t events = IN_CLOSE_WRITE | IN_MOVED_TO | IN_CREATE | IN_DELETE;
-  // Also where the name was watched before: it may be another directory's now. The same one is watched once.
+  // Add the watch even for a known path, because the directory may have been replaced. inotify ignores duplicates.
   static_cast<void>(::inotify_add_watch(descriptor_, directory.c_str(), events));
 }
 
@@ -57,7 +57,7 @@ FileWatch::State FileWatch::state_of(const std::string& file) {
           .changed = now.st_ctim.tv_sec * second + now.st_ctim.tv_nsec};
 }
 
-bool FileWatch::look() {
+bool FileWatch::rescan() {
   bool changed = false;
   for (auto& [file, seen] : files_) {
     const State now = state_of(file);
@@ -67,7 +67,7 @@ bool FileWatch::look() {
   return changed;
 }
 
-bool FileWatch::take() {
+bool FileWatch::read_events() {
   bool changed = false;
   alignas(inotify_event) std::array<char, event_buffer> buffer{};
   while (true) {

@@ -1,7 +1,11 @@
-// FileWatch: tells when one of some files may have changed: written, replaced by a rename, or moved under a symbolic
-// link as Kubernetes does. Watches their directories, so that a file that is gone and comes back is seen too, those that
-// links lead to, and the files themselves, which may be mounted where they are. Nothing tells of a link or a directory
-// further up that is another now: look() now and then sees that.
+// FileWatch detects that a file may have changed: that it was written, replaced by a rename, or swapped behind a
+// symbolic link as Kubernetes does.
+//
+// It uses inotify on each file (which may be a bind mount), on its directory (to see a deleted file return) and on the
+// directory of its link target. inotify does not report a replaced link or directory higher up in the path, so the
+// caller must also call rescan() periodically.
+//
+// Thread safety: not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -16,36 +20,36 @@ namespace hansa::server {
 
 class FileWatch {
  public:
-  // Directories that do not exist are left out. Where no inotify is left (descriptor() is -1), only look() tells.
+  // Never fails. If inotify is unavailable, descriptor() is -1 and only rescan() detects changes.
   static std::unique_ptr<FileWatch> open();
   ~FileWatch();
   FileWatch(const FileWatch&) = delete;
   FileWatch& operator=(const FileWatch&) = delete;
 
-  // Also watches these, new ones as they are now. Names that were added stay. Once more after every change: what stands
-  // in a file's place is watched from then on.
+  // Adds `files` and records the current state of the new ones. Missing directories are skipped. Call it again after
+  // every change, so that a replacement file is watched too.
   void add(const std::vector<std::string>& files);
-  // Readable when something happened in the directories; for poll().
+  // Returns a descriptor for poll() that is readable when events are pending.
   int descriptor() const { return descriptor_; }
-  // Takes what has happened; true: one of the files may be another now.
-  bool take();
-  // Compares the files with the last look; true: one is another now, has come or is gone.
-  bool look();
+  // Consumes the pending events and returns whether one of the files may have changed.
+  bool read_events();
+  // Returns whether a file has changed, appeared or disappeared since the last call.
+  bool rescan();
 
  private:
-  struct State {  // all zero: there is no such file
+  struct State {  // All zero if the file does not exist.
     std::uint64_t device = 0;
     std::uint64_t inode = 0;
     std::int64_t size = 0;
-    std::int64_t changed = 0;  // nanoseconds; ctime, which moves with the content and with the rights
+    std::int64_t changed = 0;  // ctime in nanoseconds, which covers content and permissions.
     bool operator==(const State&) const = default;
   };
   static State state_of(const std::string& file);
   void add_directory(const std::filesystem::path& file);
   explicit FileWatch(int descriptor) : descriptor_(descriptor) {}
   const int descriptor_;
-  std::map<std::string, State> files_;  // as they were at the last look
-  std::set<std::string> names_;         // without their directories
+  std::map<std::string, State> files_;  // States at the last rescan().
+  std::set<std::string> names_;         // Base names of the files.
 };
 
 }  // namespace hansa::server

@@ -31,24 +31,24 @@ class Watch : public ::testing::Test {
   std::unique_ptr<FileWatch> watch;
 };
 
-TEST_F(Watch, ALookSeesThatALinkFurtherUpLeadsElsewhere) {
-  EXPECT_FALSE(watch->look());
+TEST_F(Watch, RescanDetectsChangedLinkInParentPath) {
+  EXPECT_FALSE(watch->rescan());
   fs::create_directory_symlink("2", directory / "next");
   fs::rename(directory / "next", directory / "current");
-  EXPECT_FALSE(watch->take());
-  EXPECT_TRUE(watch->look());
-  EXPECT_FALSE(watch->look());
+  EXPECT_FALSE(watch->read_events());
+  EXPECT_TRUE(watch->rescan());
+  EXPECT_FALSE(watch->rescan());
 }
 
-TEST_F(Watch, ADirectoryThatWasMadeAnewIsWatchedOnceItsFilesAreAddedAgain) {
+TEST_F(Watch, RecreatedDirectoryIsWatchedAfterAdd) {
   fs::remove_all(directory / "1");
-  EXPECT_TRUE(watch->look());
+  EXPECT_TRUE(watch->rescan());
   fs::create_directory(directory / "1");
   watch->add({directory / "current/users"});
-  watch->take();
+  watch->read_events();
   write("1/users", "new");
-  EXPECT_TRUE(watch->take());
-  EXPECT_TRUE(watch->look());
+  EXPECT_TRUE(watch->read_events());
+  EXPECT_TRUE(watch->rescan());
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Reads and writes of members that have lost the metadata store (P6, H10).
+// Tests reads and writes on nodes that cannot reach the metadata store (P6, H10).
 #include "registry/testing/test_cluster.h"
 
 namespace hansa::registry::testing {
@@ -17,10 +17,12 @@ class ClusterOutage : public ::testing::Test {
     for (const auto& id : ids) fixture[id].store.reachable = false;
   }
   Result<ManifestContent> get(const std::string& at, const std::string& reference = "v1") {
-    return fixture[at].run(fixture[at].registry->get_manifest(fixture[at].alice(), name("team/app"), testing::ref(reference)));
+    return fixture[at].run(
+        fixture[at].registry->get_manifest(fixture[at].alice(), name("team/app"), testing::ref(reference)));
   }
   Result<ManifestHead> head(const std::string& at, const std::string& reference = "v1") {
-    return fixture[at].run(fixture[at].registry->head_manifest(fixture[at].alice(), name("team/app"), testing::ref(reference)));
+    return fixture[at].run(
+        fixture[at].registry->head_manifest(fixture[at].alice(), name("team/app"), testing::ref(reference)));
   }
   Result<BlobHead> head_blob(const std::string& at, const std::string& content) {
     return fixture[at].run(fixture[at].registry->head_blob(fixture[at].alice(), name("team/app"), digest(content)));
@@ -30,30 +32,31 @@ class ClusterOutage : public ::testing::Test {
   std::string body;
 };
 
-TEST_F(ClusterOutage, AMemberWhoseBarrierPassesIsAskedFirstAndItsAnswerIsNotStale) {
+TEST_F(ClusterOutage, PeerWithQuorumGivesFreshAnswer) {
   lose({"n1"});
   EXPECT_EQ(*get("n1")->body, body);
   EXPECT_FALSE(get("n1")->head.stale);
   EXPECT_FALSE(head("n1", digest(body).text())->stale);
   EXPECT_GT(fixture.asked("manifest.find"), 0);
-  // What that member does not see is not there (P8).
+  // A not_found from that peer is authoritative (P8).
   EXPECT_TRUE(fails_with(get("n1", "v2"), ErrorCode::not_found, Subject::manifest));
   lose({"n2"});
   EXPECT_FALSE(get("n1")->head.stale);
 }
 
-TEST_F(ClusterOutage, WhereNoneCanSayTheOwnViewAnswersMarked) {
+TEST_F(ClusterOutage, FallsBackToStaleViewIfNoPeerCanAnswer) {
   lose({"n1", "n2", "n3"});
   EXPECT_EQ(*get("n2")->body, body);
   EXPECT_TRUE(get("n2")->head.stale);
   EXPECT_TRUE(head("n2")->stale);
   EXPECT_TRUE(head_blob("n2", "layer")->stale);
-  auto blob = fixture["n2"].run(fixture["n2"].registry->get_blob(fixture["n2"].alice(), name("team/app"), digest("layer")));
+  auto blob =
+      fixture["n2"].run(fixture["n2"].registry->get_blob(fixture["n2"].alice(), name("team/app"), digest("layer")));
   EXPECT_TRUE(blob->head.stale);
   EXPECT_TRUE(fixture["n2"].run(fixture["n2"].registry->list_tags(fixture["n2"].alice(), name("team/app"), {}))->stale);
   EXPECT_TRUE(fixture["n2"].run(fixture["n2"].registry->list_repositories(fixture["n2"].alice(), {}))->stale);
-  auto referrers =
-      fixture["n2"].run(fixture["n2"].registry->list_referrers(fixture["n2"].alice(), name("team/app"), digest(body), {}, {}));
+  auto referrers = fixture["n2"].run(
+      fixture["n2"].registry->list_referrers(fixture["n2"].alice(), name("team/app"), digest(body), {}, {}));
   EXPECT_TRUE(referrers->stale);
   EXPECT_GE(fixture["n2"].registry->stale_answers(), 8U);
   for (const char* id : {"n1", "n2", "n3"}) fixture[id].store.reachable = true;
@@ -61,8 +64,8 @@ TEST_F(ClusterOutage, WhereNoneCanSayTheOwnViewAnswersMarked) {
   EXPECT_FALSE(head_blob("n2", "layer")->stale);
 }
 
-// What a stale view does not show may have come since: never a 404 (H9).
-TEST_F(ClusterOutage, AStaleViewGivesNoNegativeAnswer) {
+// An object that is missing from a stale view may have been pushed since, so the response must not be a 404 (H9).
+TEST_F(ClusterOutage, StaleViewNeverReportsNotFound) {
   lose({"n1", "n2", "n3"});
   EXPECT_TRUE(fails_with(get("n1", "v2"), ErrorCode::unavailable));
   EXPECT_TRUE(fails_with(head_blob("n1", "other"), ErrorCode::unavailable));
@@ -70,7 +73,7 @@ TEST_F(ClusterOutage, AStaleViewGivesNoNegativeAnswer) {
   EXPECT_TRUE(fails_with(tags, ErrorCode::unavailable));
 }
 
-TEST_F(ClusterOutage, OnlyForAWhileAfterTheLastBarrierThatPassed) {
+TEST_F(ClusterOutage, StaleReadsEndAfterMaxStaleness) {
   lose({"n1", "n2", "n3"});
   fixture.shared.world.run_for(std::chrono::minutes(59));
   EXPECT_TRUE(get("n1"));
@@ -79,8 +82,8 @@ TEST_F(ClusterOutage, OnlyForAWhileAfterTheLastBarrierThatPassed) {
   EXPECT_TRUE(fails_with(head_blob("n1", "layer"), ErrorCode::unavailable));
 }
 
-// A process that never passed a barrier knows nothing of its view's age (H10); it may still ask.
-TEST_F(ClusterOutage, AFreshProcessAnswersNothingOfItself) {
+// A process that has never passed a barrier does not know the age of its view (H10). It may still ask its peers.
+TEST_F(ClusterOutage, NewProcessServesNoStaleReads) {
   fixture["n1"].stop();
   lose({"n1"});
   fixture["n1"].start();
@@ -94,12 +97,13 @@ TEST_F(ClusterOutage, WritesAreRefused) {
   lose({"n1", "n2", "n3"});
   EXPECT_TRUE(fails_with(fixture["n1"].push_blob("team/app", "new"), ErrorCode::unavailable));
   EXPECT_TRUE(fails_with(fixture["n1"].push_manifest("team/app", "v2", body), ErrorCode::unavailable));
-  auto removed = fixture["n1"].run(fixture["n1"].registry->delete_manifest(fixture["n1"].alice(), name("team/app"), ref("v1")));
+  auto removed =
+      fixture["n1"].run(fixture["n1"].registry->delete_manifest(fixture["n1"].alice(), name("team/app"), ref("v1")));
   EXPECT_TRUE(fails_with(removed, ErrorCode::unavailable));
 }
 
-// A pusher's HEAD renews what is old, which needs a commit; without a quorum it answers all the same.
-TEST_F(ClusterOutage, AHeadRenewsNothing) {
+// A pusher's HEAD normally commits a renewal for old content. Without a quorum it must succeed without that commit.
+TEST_F(ClusterOutage, HeadSkipsRenewal) {
   const std::string untagged = image("{}", {"layer"}, R"(,"annotations":{"a":"b"})");
   ASSERT_TRUE(fixture["n1"].push_manifest("team/app", digest(untagged).text(), untagged));
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "loose"));
@@ -112,8 +116,7 @@ TEST_F(ClusterOutage, AHeadRenewsNothing) {
   EXPECT_EQ(fixture["n1"].store.commits, before);
 }
 
-// Members that cannot say are not waited for by every read.
-TEST_F(ClusterOutage, ReadsStayQuick) {
+TEST_F(ClusterOutage, UnresponsivePeersDoNotDelayEveryRead) {
   lose({"n1", "n2", "n3"});
   fixture["n2"].executor.pause(std::chrono::hours(2));
   fixture["n3"].executor.pause(std::chrono::hours(2));
@@ -122,10 +125,11 @@ TEST_F(ClusterOutage, ReadsStayQuick) {
   EXPECT_LT(fixture.shared.world.now() - began, std::chrono::milliseconds(1500));
 }
 
-TEST_F(ClusterOutage, RightsHoldAllTheSame) {
+TEST_F(ClusterOutage, PermissionsStillApply) {
   lose({"n1", "n2", "n3"});
   fixture["n1"].rights->hidden.insert(name("team/app"));
-  auto got = fixture["n1"].run(fixture["n1"].registry->get_manifest(fixture["n1"].as("bob"), name("team/app"), ref("v1")));
+  auto got =
+      fixture["n1"].run(fixture["n1"].registry->get_manifest(fixture["n1"].as("bob"), name("team/app"), ref("v1")));
   EXPECT_TRUE(fails_with(got, ErrorCode::denied));
 }
 

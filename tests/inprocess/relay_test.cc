@@ -1,4 +1,4 @@
-// The second copy of an upload is made while its bytes arrive, on simulated members.
+// Tests that an upload is relayed to a second node while it arrives, on a simulated cluster.
 #include "registry/testing/interruptible_body.h"
 #include "registry/testing/test_cluster.h"
 
@@ -16,37 +16,42 @@ class ClusterRelay : public ::testing::Test {
     return fixture[at].run(fixture[at].registry->push_blob(fixture[at].alice(), repository, digest(text), body));
   }
   std::string begin(const std::string& at) {
-    return fixture[at].run(fixture[at].registry->begin_upload(fixture[at].alice(), repository, oci::Algorithm::sha256))->session;
+    return fixture[at]
+        .run(fixture[at].registry->begin_upload(fixture[at].alice(), repository, oci::Algorithm::sha256))
+        ->session;
   }
   Result<UploadStatus> append(const std::string& at, const std::string& session, io::ByteSource& body) {
-    return fixture[at].run(fixture[at].registry->append_upload(fixture[at].alice(), repository, session, std::nullopt, body));
+    return fixture[at].run(
+        fixture[at].registry->append_upload(fixture[at].alice(), repository, session, std::nullopt, body));
   }
   Result<void> finish(const std::string& at, const std::string& session, const std::string& expected,
                       const std::string& rest = "") {
     io::MemorySource source(as_bytes(rest));
-    return fixture[at].run(
-        fixture[at].registry->finish_upload(fixture[at].alice(), repository, session, std::nullopt, source, digest(expected)));
+    return fixture[at].run(fixture[at].registry->finish_upload(fixture[at].alice(), repository, session, std::nullopt,
+                                                               source, digest(expected)));
   }
-  std::size_t staged() { return fixture["n1"].staged_files() + fixture["n2"].staged_files() + fixture["n3"].staged_files(); }
-  // The member that was asked to take the copy.
-  std::string taker() { return fixture["n2"].asked["relay.append"] > 0 ? "n2" : "n3"; }
+  std::size_t staged() {
+    return fixture["n1"].staged_files() + fixture["n2"].staged_files() + fixture["n3"].staged_files();
+  }
+  // Returns the node to which the upload was relayed.
+  std::string relay_peer() { return fixture["n2"].asked["relay.append"] > 0 ? "n2" : "n3"; }
 
   const oci::RepositoryName repository = name("team/app");
   TestCluster fixture{3};
 };
 
-TEST_F(ClusterRelay, ALargeBodyGoesToAnotherMemberWhileItComesAndIsNotSentAgain) {
+TEST_F(ClusterRelay, LargeBodyIsRelayedOnceWhileItArrives) {
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", large));
   EXPECT_EQ(fixture.asked("relay.append"), 1);
   EXPECT_EQ(fixture.asked("relay.finish"), 1);
   EXPECT_EQ(fixture.asked("blob.put") + fixture.asked("blob.receipt"), 0);
-  EXPECT_EQ(fixture.copies_of(digest(large)), 2U);
+  EXPECT_EQ(fixture.replica_count(digest(large)), 2U);
   EXPECT_EQ(fixture.shared.now().link(repository, digest(large)).value()->record.on.size(), 2U);
   EXPECT_EQ(staged(), 0U);
 }
 
-// Another member's link is filled with the copy of the upload before, for as long as that took.
-TEST_F(ClusterRelay, AnUploadThatFollowsALongOneGoesToTheSameMember) {
+// The network links to the other nodes are still busy with the backfill of the previous upload.
+TEST_F(ClusterRelay, ConsecutiveUploadsUseSamePeer) {
   for (int i = 0; i < 6; ++i) {
     const std::string content = large + std::to_string(i);
     const auto session = begin("n1");
@@ -59,10 +64,10 @@ TEST_F(ClusterRelay, AnUploadThatFollowsALongOneGoesToTheSameMember) {
   EXPECT_EQ(fixture.asked("relay.append"), 6);
 }
 
-// Else the client waits after its last byte until all was sent once more.
-TEST_F(ClusterRelay, APeerThatIsLostInTheMiddleIsReplacedWhileTheRestComes) {
+// Otherwise the client would have to wait for a complete copy after its last byte.
+TEST_F(ClusterRelay, LostPeerIsReplacedWhileBodyArrives) {
   const std::string huge(8'000'000, 'h');
-  BodyWithAPoint body(huge, 3'000'000, [this] { fixture.network.cut(io::NodeId("n1"), io::NodeId(taker())); });
+  InterruptibleBody body(huge, 3'000'000, [this] { fixture.network.cut(io::NodeId("n1"), io::NodeId(relay_peer())); });
   ASSERT_TRUE(push("n1", body, huge));
   EXPECT_GT(fixture["n2"].asked["relay.append"], 0);
   EXPECT_GT(fixture["n3"].asked["relay.append"], 0);
@@ -70,13 +75,13 @@ TEST_F(ClusterRelay, APeerThatIsLostInTheMiddleIsReplacedWhileTheRestComes) {
   EXPECT_EQ(fixture.asked("blob.put"), 0);
 }
 
-TEST_F(ClusterRelay, AShortBodyIsOneMessageAtTheEnd) {
+TEST_F(ClusterRelay, ShortBodyIsReplicatedAtCommit) {
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "short"));
   EXPECT_EQ(fixture.asked("relay.append") + fixture.asked("relay.finish"), 0);
   EXPECT_EQ(fixture.asked("blob.put"), 1);
 }
 
-TEST_F(ClusterRelay, ASessionInChunksIsRelayedChunkByChunkAlsoThroughOtherMembers) {
+TEST_F(ClusterRelay, ChunksAreRelayedEvenIfForwarded) {
   const auto session = begin("n1");
   const std::string last = "a short last chunk";
   io::MemorySource one{as_bytes(large)};
@@ -87,17 +92,17 @@ TEST_F(ClusterRelay, ASessionInChunksIsRelayedChunkByChunkAlsoThroughOtherMember
   EXPECT_EQ(fixture.asked("relay.append"), 3);
   EXPECT_EQ(fixture.asked("relay.finish"), 1);
   EXPECT_EQ(fixture.asked("blob.put"), 0);
-  EXPECT_EQ(fixture.copies_of(digest(large + large + last)), 2U);
+  EXPECT_EQ(fixture.replica_count(digest(large + large + last)), 2U);
 }
 
-TEST_F(ClusterRelay, BytesThatAreHereAlreadyAreNotSentAgain) {
+TEST_F(ClusterRelay, ExistingBlobIsNotRelayedAgain) {
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", large));
   ASSERT_TRUE(fixture["n1"].push_blob("team/other", large));
   EXPECT_EQ(fixture.asked("relay.append"), 1);
   EXPECT_GE(fixture.asked("blob.receipt"), 1);
 }
 
-TEST_F(ClusterRelay, AMemberThatHasNotAnsweredLatelyIsNotBotheredWithAnUpload) {
+TEST_F(ClusterRelay, UnresponsivePeerIsNotChosen) {
   fixture["n2"].executor.pause(1h);
   fixture["n3"].executor.pause(1h);
   fixture.shared.world.run_for(3s);
@@ -105,9 +110,9 @@ TEST_F(ClusterRelay, AMemberThatHasNotAnsweredLatelyIsNotBotheredWithAnUpload) {
   EXPECT_EQ(fixture.asked("relay.append"), 0);
 }
 
-TEST_F(ClusterRelay, AClientThatBreaksOffAndGoesOnDoesNotEndTheRelay) {
+TEST_F(ClusterRelay, RelaySurvivesInterruptedBody) {
   const auto session = begin("n1");
-  BodyWithAPoint broken(large, 1'000'000, nullptr, true);
+  InterruptibleBody broken(large, 1'000'000, nullptr, true);
   EXPECT_FALSE(append("n1", session, broken));
   const ChunkRange range{.first = 1'000'000, .last = large.size() - 1};
   const std::string rest = large.substr(range.first);
@@ -118,15 +123,15 @@ TEST_F(ClusterRelay, AClientThatBreaksOffAndGoesOnDoesNotEndTheRelay) {
   ASSERT_TRUE(finish("n1", session, large));
   EXPECT_EQ(fixture.asked("relay.append"), 2);
   EXPECT_EQ(fixture.asked("blob.put"), 0);
-  EXPECT_EQ(fixture.copies_of(digest(large)), 2U);
+  EXPECT_EQ(fixture.replica_count(digest(large)), 2U);
 }
 
-TEST_F(ClusterRelay, APeerThatEndsOrHangsOrIsCutOffInTheMiddleIsReplacedAndThePushSucceeds) {
+TEST_F(ClusterRelay, PushSucceedsIfPeerStopsHangsOrIsPartitioned) {
   for (const std::string how : {"ends", "hangs", "is cut off"}) {
     TestCluster fresh(3);
     fresh.settle();
     std::string lost;
-    BodyWithAPoint body(large, 1'500'000, [&] {
+    InterruptibleBody body(large, 1'500'000, [&] {
       lost = fresh["n2"].asked["relay.append"] > 0 ? "n2" : "n3";
       if (how == "ends") fresh[lost].executor.post([&] { fresh.network.isolate(io::NodeId(lost)); });
       if (how == "hangs") fresh[lost].executor.pause(1h);
@@ -142,14 +147,14 @@ TEST_F(ClusterRelay, APeerThatEndsOrHangsOrIsCutOffInTheMiddleIsReplacedAndThePu
   }
 }
 
-// The cut comes at many points of the transfer and of its end: the push ends whole, on two disks, or with an error and
-// no name; what the peer had is dropped in time.
-TEST_F(ClusterRelay, APeerThatIsCutOffAnywhereLeavesNoHalfPush) {
+// The network is cut at many points of the transfer. The push must either succeed with two replicas or fail without a
+// link, and the peer must eventually delete its partial data.
+TEST_F(ClusterRelay, PartitionAtAnyPointLeavesNoPartialPush) {
   std::set<std::string> outcomes;
   for (int step = 0; step < 60; ++step) {
     TestCluster two(2);
     two.settle();
-    BodyWithAPoint body(large, large.size(), nullptr);
+    InterruptibleBody body(large, large.size(), nullptr);
     std::optional<Result<void>> done;
     io::TaskScope scope(two["n1"].executor);
     auto push = [](Member& member, io::ByteSource& from, std::optional<Result<void>>& out) -> io::Task<void> {
@@ -159,10 +164,10 @@ TEST_F(ClusterRelay, APeerThatIsCutOffAnywhereLeavesNoHalfPush) {
     two.shared.world.run_for(std::chrono::milliseconds(step * 2));
     two.network.cut(io::NodeId("n1"), io::NodeId("n2"));
     ASSERT_TRUE(two.shared.world.run_until([&] { return done.has_value(); }, 2min)) << step;
-    const bool named = two.shared.now().blob(repository, digest(large)).value().has_value();
-    EXPECT_EQ(done->has_value(), named) << step;
-    if (named) {
-      EXPECT_EQ(two.copies_of(digest(large)), 2U) << step;
+    const bool linked = two.shared.now().blob(repository, digest(large)).value().has_value();
+    EXPECT_EQ(done->has_value(), linked) << step;
+    if (linked) {
+      EXPECT_EQ(two.replica_count(digest(large)), 2U) << step;
     }
     outcomes.insert(*done ? "done" : std::string(to_string(done->error().code)));
     two.network.heal();
@@ -175,12 +180,12 @@ TEST_F(ClusterRelay, APeerThatIsCutOffAnywhereLeavesNoHalfPush) {
   EXPECT_EQ(outcomes, (std::set<std::string>{"done", "unavailable"}));
 }
 
-// It never stands still, so that no limit of silence helps.
-TEST_F(ClusterRelay, APeerThatIsMuchSlowerThanTheClientIsReplacedAndLeftAloneForAWhile) {
+// The peer always makes some progress, so the stall timeout does not fire.
+TEST_F(ClusterRelay, SlowPeerIsReplacedAndThenAvoided) {
   const std::string text(16'000'000, 't');
-  BodyWithAPoint body(text, 1'000'000, [&] { fixture[taker()].disk.set_delay(300ms, 300ms); });
+  InterruptibleBody body(text, 1'000'000, [&] { fixture[relay_peer()].disk.set_delay(300ms, 300ms); });
   ASSERT_TRUE(push("n1", body, text));
-  const std::string slow = taker();
+  const std::string slow = relay_peer();
   const std::string fast = slow == "n2" ? "n3" : "n2";
   EXPECT_TRUE(fixture[fast].has_file(digest(text)));
   EXPECT_FALSE(fixture[slow].has_file(digest(text)));
@@ -188,17 +193,17 @@ TEST_F(ClusterRelay, APeerThatIsMuchSlowerThanTheClientIsReplacedAndLeftAloneFor
   EXPECT_TRUE(fixture[fast].has_file(digest(large)));
 }
 
-TEST_F(ClusterRelay, APeerWhoseDiskFailsInTheMiddleIsReplaced) {
-  BodyWithAPoint body(large, 1'000'000, [&] { fixture[taker()].disk.fail({.call = sim::Call::write}); });
+TEST_F(ClusterRelay, PeerWithFailingDiskIsReplaced) {
+  InterruptibleBody body(large, 1'000'000, [&] { fixture[relay_peer()].disk.fail({.call = sim::Call::write}); });
   ASSERT_TRUE(push("n1", body, large));
-  EXPECT_EQ(fixture.copies_of(digest(large)), 2U);
+  EXPECT_EQ(fixture.replica_count(digest(large)), 2U);
   EXPECT_EQ(staged(), 0U);
 }
 
-TEST_F(ClusterRelay, WithNobodyElseAliveTheAnswerIsUnavailableAndNothingIsNamed) {
+TEST_F(ClusterRelay, PushWithoutReachablePeerIsUnavailableAndNotLinked) {
   TestCluster two(2);
   two.settle();
-  BodyWithAPoint body(large, 1'000'000, [&] { two.network.isolate(io::NodeId("n2")); });
+  InterruptibleBody body(large, 1'000'000, [&] { two.network.isolate(io::NodeId("n2")); });
   const auto pushed = two["n1"].run(two["n1"].registry->push_blob(two["n1"].alice(), repository, digest(large), body));
   EXPECT_TRUE(fails_with(pushed, ErrorCode::unavailable, Subject::blob));
   EXPECT_FALSE(two.shared.now().blob(repository, digest(large)).value());
@@ -207,14 +212,14 @@ TEST_F(ClusterRelay, WithNobodyElseAliveTheAnswerIsUnavailableAndNothingIsNamed)
   EXPECT_EQ(two["n1"].staged_files() + two["n2"].staged_files(), 0U);
 }
 
-TEST_F(ClusterRelay, BytesOfAnotherDigestAreRefusedAndLeaveNothingAnywhere) {
+TEST_F(ClusterRelay, DigestMismatchLeavesNoData) {
   io::MemorySource source{as_bytes(large)};
   EXPECT_TRUE(fails_with(push("n1", source, "something else"), ErrorCode::invalid, Subject::digest));
   EXPECT_EQ(staged(), 0U);
-  EXPECT_EQ(fixture.copies_of(digest(large)), 0U);
+  EXPECT_EQ(fixture.replica_count(digest(large)), 0U);
 }
 
-TEST_F(ClusterRelay, ACancelledUploadLeavesNothingWithThePeer) {
+TEST_F(ClusterRelay, CancelRemovesRelayedData) {
   const auto session = begin("n1");
   io::MemorySource source{as_bytes(large)};
   ASSERT_TRUE(append("n1", session, source));
@@ -223,37 +228,37 @@ TEST_F(ClusterRelay, ACancelledUploadLeavesNothingWithThePeer) {
   EXPECT_EQ(staged(), 0U);
 }
 
-// The sender is gone for good: its bytes go after a while, also when the own sessions expire meanwhile.
-TEST_F(ClusterRelay, WhatASenderForgotIsDroppedAfterItsTimeAndNotBefore) {
+// The sender has failed permanently. The expiry of the peer's own sessions must not remove the relayed data early.
+TEST_F(ClusterRelay, AbandonedRelayDataExpiresAfterIdleTimeout) {
   const auto session = begin("n1");
   io::MemorySource source{as_bytes(large)};
   ASSERT_TRUE(append("n1", session, source));
-  const std::string keeper = taker();
+  const std::string peer = relay_peer();
   fixture.stop("n1");
   const auto expire = [&] {
     fixture.tick(12);
-    EXPECT_TRUE(fixture[keeper].run(fixture[keeper].registry->expire_uploads()));
-    sim::run(fixture.shared.world, fixture[keeper].executor, fixture[keeper].relays->expire());
+    EXPECT_TRUE(fixture[peer].run(fixture[peer].registry->expire_uploads()));
+    sim::run(fixture.shared.world, fixture[peer].executor, fixture[peer].relays->expire());
   };
   expire();
-  EXPECT_EQ(fixture[keeper].staged_files(), 1U);
+  EXPECT_EQ(fixture[peer].staged_files(), 1U);
   fixture.shared.world.run_for(10min);
   expire();
-  EXPECT_EQ(fixture[keeper].staged_files(), 0U);
+  EXPECT_EQ(fixture[peer].staged_files(), 0U);
 }
 
-TEST_F(ClusterRelay, APeerThatStartedAnewKnowsNothingOfTheUploadWhichSucceeds) {
+TEST_F(ClusterRelay, UploadSucceedsAfterPeerRestart) {
   const auto session = begin("n1");
   io::MemorySource source{as_bytes(large)};
   ASSERT_TRUE(append("n1", session, source));
-  const std::string keeper = taker();
-  fixture[keeper].stop();
-  fixture[keeper].start();
+  const std::string peer = relay_peer();
+  fixture[peer].stop();
+  fixture[peer].start();
   ASSERT_TRUE(finish("n1", session, large));
-  EXPECT_EQ(fixture.copies_of(digest(large)), 2U);
+  EXPECT_EQ(fixture.replica_count(digest(large)), 2U);
 }
 
-TEST_F(ClusterRelay, AnOwnerThatStartedAnewRelaysAgainFromTheStart) {
+TEST_F(ClusterRelay, RestartedOwnerRelaysFromStart) {
   const auto session = begin("n1");
   io::MemorySource source{as_bytes(large)};
   ASSERT_TRUE(append("n1", session, source));
@@ -265,7 +270,7 @@ TEST_F(ClusterRelay, AnOwnerThatStartedAnewRelaysAgainFromTheStart) {
   ASSERT_TRUE(finish("n1", session, large + large));
   EXPECT_EQ(fixture.asked("relay.append"), 2);
   EXPECT_EQ(fixture.asked("blob.put"), 0);
-  EXPECT_EQ(fixture.copies_of(digest(large + large)), 2U);
+  EXPECT_EQ(fixture.replica_count(digest(large + large)), 2U);
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
-// Damaged bytes in a cluster: found before they leave, replaced by another member's, for blobs and manifests; and blobs
-// that are sent while they come.
+// Tests that a cluster detects corrupt blobs and manifests before serving them and replaces them with a peer's replica,
+// and that it streams blobs while they are being fetched.
 #include <cstdlib>
 #include <list>
 
@@ -14,14 +14,15 @@ using namespace std::chrono_literals;
 const std::string small(1000, 's');
 const std::string large(4'000'000, 'g');
 
-class ClusterHeal : public ::testing::Test {
+class ClusterRepair : public ::testing::Test {
  protected:
   void push_everywhere(const std::string& content) {
     ASSERT_TRUE(fixture["n1"].push_blob("team/app", content));
-    for (const std::string id : {"n1", "n2", "n3"}) ASSERT_EQ(fixture[id].pull_blob("team/app", digest(content)), content);
-    ASSERT_EQ(fixture.copies_of(digest(content)), 3U);
+    for (const std::string id : {"n1", "n2", "n3"})
+      ASSERT_EQ(fixture[id].pull_blob("team/app", digest(content)), content);
+    ASSERT_EQ(fixture.replica_count(digest(content)), 3U);
   }
-  // With nothing known of what was checked before.
+  // Restarts the node, which forgets which blobs it has verified.
   void restart(const std::string& id, io::Duration verify_every) {
     fixture.stop(id, false);
     fixture[id].verify_every = verify_every;
@@ -38,7 +39,7 @@ class ClusterHeal : public ::testing::Test {
   TestCluster fixture{3};
 };
 
-// How many blobs of 1 KiB: with HANSA_FULL 256 KiB of bytes are flipped one after the other.
+// Returns the number of 1 KiB blobs in which each byte is flipped in turn. With HANSA_FULL that is 256 KiB in total.
 std::size_t blobs_to_flip() {
   return std::getenv("HANSA_FULL") == nullptr ? 1 : 256;
 }
@@ -48,11 +49,11 @@ std::string kilobyte(std::size_t number) {
   text.resize(1024, 's');
   return text;
 }
-// The smallest blob that has a file of checksums.
+// The smallest blob that has a checksum file.
 const std::string two_chunks(blob::chunk_size + 1, 't');
 
-// verifyEvery 0: each byte of a blob, and of checksums, in turn.
-TEST_F(ClusterHeal, WhicheverByteIsFlippedTheRightOnesAreServedAndComeBackFromAPeer) {
+// With verifyEvery set to 0, flips each byte of a blob and of a checksum file in turn.
+TEST_F(ClusterRepair, AnyFlippedByteIsRepairedFromPeer) {
   for (std::size_t i = 0; i < blobs_to_flip(); ++i) push_everywhere(kilobyte(i));
   push_everywhere(two_chunks);
   restart("n2", 0s);
@@ -67,14 +68,14 @@ TEST_F(ClusterHeal, WhicheverByteIsFlippedTheRightOnesAreServedAndComeBackFromAP
   };
   for (std::size_t i = 0; i < blobs_to_flip(); ++i) flip_each_of(kilobyte(i), "");
   flip_each_of(two_chunks, ".crc");
-  // Damaged checksums are made anew from sound bytes.
+  // A corrupt checksum file is regenerated from the intact blob, without a fetch.
   EXPECT_EQ(fixture["n2"].damaged.size(), blobs_to_flip() * 1024);
-  EXPECT_EQ(fixture["n2"].copies->fetched_blobs(), blobs_to_flip() * 1024);
+  EXPECT_EQ(fixture["n2"].replication->fetcher().fetched_blobs(), blobs_to_flip() * 1024);
 }
 
-// The default: what a process has checked it believes for a day; after a restart nothing is believed.
-TEST_F(ClusterHeal, AfterARestartWhicheverByteWasFlippedIsFound) {
-  // Of one size, so that one restart serves a byte of each.
+// By default a process trusts a verified blob for a day, but it trusts nothing after a restart.
+TEST_F(ClusterRepair, RestartDetectsAnyFlippedByte) {
+  // The blobs have the same size, so that one restart tests one byte of each.
   const auto flip_each_of = [this](const std::vector<std::string>& texts, const char* end) {
     for (const auto& text : texts) push_everywhere(text);
     for (std::uint64_t at = 0; at < file_size("n2", digest(texts.front()), end); ++at) {
@@ -90,24 +91,24 @@ TEST_F(ClusterHeal, AfterARestartWhicheverByteWasFlippedIsFound) {
   EXPECT_EQ(fixture["n2"].damaged.size(), blobs_to_flip() * 1024);
 }
 
-TEST_F(ClusterHeal, DamageInAPartThatIsAskedForIsReplacedAndDamageElsewhereIsNotServed) {
+TEST_F(ClusterRepair, CorruptionIsRepairedOrAbortsTheResponse) {
   push_everywhere(large);
   restart("n2", 0s);
   flip("n2", digest(large), 2'000'000);
   BlobPull part;
   part.offset = 1'990'000;
   part.length = 20'000;
-  const auto got = fixture["n2"].ask_blob("team/app", digest(large), part);
+  const auto got = fixture["n2"].get_blob("team/app", digest(large), part);
   ASSERT_TRUE(got) << describe(got.error());
   EXPECT_EQ(fixture["n2"].damaged, std::vector{digest(large)});
   EXPECT_EQ(fixture["n2"].pull_blob("team/app", digest(large)), large);
-  // Behind what is checked before the answer begins: the body ends early, and the next try has the right bytes.
+  // This byte is beyond the prefix that is verified in advance. The response is aborted, and a retry succeeds.
   flip("n2", digest(large), 3'000'000);
   EXPECT_EQ(fixture["n2"].pull_blob("team/app", digest(large)), "corrupt");
   EXPECT_EQ(fixture["n2"].pull_blob("team/app", digest(large)), large);
 }
 
-TEST_F(ClusterHeal, ADamagedManifestIsServedFromAPeer) {
+TEST_F(ClusterRepair, CorruptManifestIsServedFromPeer) {
   const std::string body = image("c", {small});
   push_everywhere("c");
   push_everywhere(small);
@@ -119,7 +120,7 @@ TEST_F(ClusterHeal, ADamagedManifestIsServedFromAPeer) {
   EXPECT_EQ(fixture["n2"].damaged, std::vector{digest(body)});
 }
 
-TEST_F(ClusterHeal, DamageThatNobodyCanReplaceIsNotServed) {
+TEST_F(ClusterRepair, CorruptBlobIsUnavailableWithoutPeers) {
   push_everywhere(small);
   restart("n2", 0s);
   flip("n2", digest(small), 7);
@@ -129,8 +130,7 @@ TEST_F(ClusterHeal, DamageThatNobodyCanReplaceIsNotServed) {
   EXPECT_EQ(fixture["n2"].pull_blob("team/app", digest(small)), small);
 }
 
-// A member that lacks a blob does not ask for it again where another has it.
-TEST_F(ClusterHeal, APusherIsToldToUploadOnlyWhatNobodyHas) {
+TEST_F(ClusterRepair, HeadByPusherIsNotFoundOnlyIfNoNodeHasBlob) {
   push_everywhere(small);
   for (const std::string id : {"n2", "n3"}) ASSERT_TRUE(fixture[id].disk.remove(Member::path_of(digest(small))));
   restart("n2", 24h);
@@ -149,8 +149,8 @@ TEST_F(ClusterHeal, APusherIsToldToUploadOnlyWhatNobodyHas) {
   EXPECT_TRUE(head());
 }
 
-// A manifest whose details stand in its body only, which is lost after the view was built anew.
-TEST_F(ClusterHeal, ALostManifestHoldsUpNoDeleteThatItDoesNotConcern) {
+// The manifest's references are recorded only in its body, which is lost after the view has been rebuilt.
+TEST_F(ClusterRepair, LostManifestDoesNotBlockUnrelatedDeletes) {
   Member& n1 = fixture["n1"];
   const auto remove = [&n1](const std::string& body) {
     return n1.run(n1.registry->delete_manifest(n1.alice(), name("team/app"), testing::ref(digest(body).text())));
@@ -173,7 +173,7 @@ TEST_F(ClusterHeal, ALostManifestHoldsUpNoDeleteThatItDoesNotConcern) {
   fixture.rebuild_view();
   fixture.settle();
   for (const std::string id : {"n1", "n2", "n3"}) (void)fixture[id].disk.remove(Member::path_of(digest(lost)));
-  EXPECT_TRUE(fails_with(remove(child), ErrorCode::referenced));  // the index was read, the lost one passed over
+  EXPECT_TRUE(fails_with(remove(child), ErrorCode::referenced));  // The index was loaded and the lost manifest skipped.
   EXPECT_TRUE(remove(other));
   const auto blob = [&n1] { return n1.run(n1.registry->delete_blob(n1.alice(), name("team/app"), digest("layer"))); };
   EXPECT_TRUE(fails_with(blob(), ErrorCode::unavailable));
@@ -181,11 +181,11 @@ TEST_F(ClusterHeal, ALostManifestHoldsUpNoDeleteThatItDoesNotConcern) {
   EXPECT_TRUE(blob());
 }
 
-// ---- sent while it comes ----------------------------------------------------------------------------------------
+// ---- Streaming during a fetch ----
 
-class ClusterStream : public ClusterHeal {
+class ClusterStream : public ClusterRepair {
  protected:
-  // Pushed, and on who lacks it.
+  // Pushes the blob and returns the node that has no replica.
   std::string lacks(const std::string& content) {
     EXPECT_TRUE(fixture["n1"].push_blob("team/app", content));
     return fixture["n2"].has_file(digest(content)) ? "n3" : "n2";
@@ -200,9 +200,9 @@ class ClusterStream : public ClusterHeal {
   }
 };
 
-TEST_F(ClusterStream, TheFirstBytesOfAMissingBlobAreReadBeforeTheLastHaveCome) {
+TEST_F(ClusterStream, MissingBlobIsReadableBeforeFetchCompletes) {
   Member& member = fixture[lacks(large)];
-  auto got = member.ask_blob("team/app", digest(large), {});
+  auto got = member.get_blob("team/app", digest(large), {});
   ASSERT_TRUE(got) << describe(got.error());
   EXPECT_TRUE(got->reader->is_partial());
   EXPECT_EQ(got->head.size, large.size());
@@ -216,7 +216,7 @@ TEST_F(ClusterStream, TheFirstBytesOfAMissingBlobAreReadBeforeTheLastHaveCome) {
   EXPECT_EQ(member.staged_files(), 0U);
 }
 
-TEST_F(ClusterStream, ManyPullsOfAMissingBlobMakeOneFetch) {
+TEST_F(ClusterStream, ConcurrentPullsShareOneFetch) {
   Member& member = fixture[lacks(large)];
   constexpr std::size_t pulls = 100;
   std::vector<std::string> got;
@@ -224,19 +224,19 @@ TEST_F(ClusterStream, ManyPullsOfAMissingBlobMakeOneFetch) {
   for (std::size_t i = 0; i < pulls; ++i) scope.spawn("pull", pull(&member, digest(large), &got));
   ASSERT_TRUE(fixture.shared.world.run_until([&] { return got.size() == pulls; }, 5min));
   EXPECT_EQ(std::ranges::count(got, large), pulls);
-  EXPECT_EQ(member.copies->fetched_blobs(), 1U);
+  EXPECT_EQ(member.replication->fetcher().fetched_blobs(), 1U);
   EXPECT_EQ(scope.running(), 0U);
 }
 
-// H11: the client must not take for whole what is not.
-TEST_F(ClusterStream, TheLastBytesOfABlobWithAnotherDigestAreNeverGiven) {
+// A client must never receive a complete response with wrong content (H11).
+TEST_F(ClusterStream, LastBytesAreWithheldOnDigestMismatch) {
   const std::string lacking = lacks(large);
   const std::string other(large.size(), 'x');
   for (const std::string id : {"n1", "n2", "n3"}) {
     if (id == lacking) continue;
     ASSERT_TRUE(fixture[id].run(fixture[id].blobs->put(digest(other), other)));
     ASSERT_TRUE(fixture[id].disk.rename(Member::path_of(digest(other)), Member::path_of(digest(large))));
-    // As if it had been hashed: sums of its own, and believed.
+    // Matching checksums make the wrong content pass local verification.
     blob::disk::ChunkSummer summer;
     summer.update(as_bytes(other));
     auto file = fixture[id].disk.open(Member::path_of(digest(large)) + ".crc", io::OpenMode::create).value();
@@ -244,7 +244,7 @@ TEST_F(ClusterStream, TheLastBytesOfABlobWithAnotherDigestAreNeverGiven) {
     ASSERT_TRUE(file->sync());
     restart(id, 24h);
   }
-  auto got = fixture[lacking].ask_blob("team/app", digest(large), {});
+  auto got = fixture[lacking].get_blob("team/app", digest(large), {});
   ASSERT_TRUE(got) << describe(got.error());
   std::string bytes(large.size(), '\0');
   const Bytes out(reinterpret_cast<std::byte*>(bytes.data()), bytes.size());
@@ -257,30 +257,30 @@ TEST_F(ClusterStream, TheLastBytesOfABlobWithAnotherDigestAreNeverGiven) {
   }
   EXPECT_FALSE(last.has_value());
   EXPECT_EQ(last.error().code, ErrorCode::disconnected);
-  EXPECT_LE(at, large.size() - cluster::held_back);
+  EXPECT_LE(at, large.size() - blob::withheld_tail);
   EXPECT_FALSE(fixture[lacking].has_file(digest(large)));
 }
 
-TEST_F(ClusterStream, APartThatEndsBeforeTheBlobDoesWaitsForTheWhole) {
+TEST_F(ClusterStream, RangeThatEndsEarlyWaitsForWholeBlob) {
   Member& member = fixture[lacks(large)];
   BlobPull part;
   part.length = 1000;
-  auto got = member.ask_blob("team/app", digest(large), part);
+  auto got = member.get_blob("team/app", digest(large), part);
   ASSERT_TRUE(got);
-  EXPECT_FALSE(got->reader->is_partial()) << "its bytes would be given before anybody knows whether they are right";
+  EXPECT_FALSE(got->reader->is_partial()) << "the range would be served before the digest is verified";
   BlobPull rest;
   rest.offset = 3'999'000;
   const std::string more = large + "more";
   Member& second = fixture[lacks(more)];
-  auto end = second.ask_blob("team/app", digest(more), rest);
+  auto end = second.get_blob("team/app", digest(more), rest);
   ASSERT_TRUE(end);
   std::string bytes(1004, '\0');
   ASSERT_TRUE(
       second.run(end->reader->read(3'999'000, Bytes(reinterpret_cast<std::byte*>(bytes.data()), bytes.size()))));
-  EXPECT_TRUE(second.has_file(digest(more))) << "the last bytes wait for the digest";
+  EXPECT_TRUE(second.has_file(digest(more))) << "the last bytes must wait for the digest check";
 }
 
-TEST_F(ClusterStream, AFetchGoesOnWhenItsClientIsGone) {
+TEST_F(ClusterStream, FetchContinuesAfterClientDisconnects) {
   Member& member = fixture[lacks(large)];
   std::vector<std::string> got;
   {
@@ -292,21 +292,21 @@ TEST_F(ClusterStream, AFetchGoesOnWhenItsClientIsGone) {
   EXPECT_TRUE(fixture.shared.world.run_until([&] { return member.has_file(digest(large)); }, 1min));
 }
 
-TEST_F(ClusterStream, ASourceThatIsLostOnTheWayIsReplacedUnderTheReader) {
+TEST_F(ClusterStream, LostSourceIsReplacedDuringRead) {
   for (int step = 1; step < 12; ++step) {
     const std::string content = large + std::to_string(step);
     const std::string lacking = lacks(content);
     Member& member = fixture[lacking];
-    auto got = member.ask_blob("team/app", digest(content), {});
+    auto got = member.get_blob("team/app", digest(content), {});
     ASSERT_TRUE(got);
-    const std::string holder = lacking == "n2" ? "n3" : "n2";
+    const std::string replica_node = lacking == "n2" ? "n3" : "n2";
     std::vector<std::string> read;
     io::TaskScope scope(member.executor);
     scope.spawn("read", [](std::shared_ptr<blob::BlobReader> reader, std::vector<std::string>* out) -> io::Task<void> {
       out->push_back(co_await Member::read_all(std::move(reader)));
     }(got->reader, &read));
     fixture.shared.world.run_for(std::chrono::milliseconds(step * 3));
-    fixture.network.isolate(io::NodeId(step % 2 == 0 ? "n1" : holder));
+    fixture.network.isolate(io::NodeId(step % 2 == 0 ? "n1" : replica_node));
     ASSERT_TRUE(fixture.shared.world.run_until([&] { return !read.empty(); }, 5min));
     EXPECT_EQ(read.front(), content) << step;
     fixture.network.heal();

@@ -1,4 +1,4 @@
-// Bytes of a cluster: copies before the commit, fetches of what is missing, members that fail, on simulated members.
+// Tests replication before a commit, fetches of missing blobs, and node failures on a simulated cluster.
 #include "registry/testing/test_cluster.h"
 
 namespace hansa::registry::testing {
@@ -6,20 +6,20 @@ namespace {
 
 const std::string big(3'000'000, 'b');
 
-// ---- copies before a commit (P1) --------------------------------------------------------------------------------
+// ---- Replication before a commit (P1) ----
 
-TEST(ClusterCopies, ABlobAndAManifestLieOnTwoDisksWhenTheyAreAcknowledged) {
+TEST(ClusterReplication, AcknowledgedBlobAndManifestHaveTwoReplicas) {
   TestCluster fixture(3);
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", big));
-  EXPECT_EQ(fixture.copies_of(digest(big)), 2U);
+  EXPECT_EQ(fixture.replica_count(digest(big)), 2U);
   ASSERT_TRUE(fixture["n2"].push_blob("team/app", "{}"));
   const std::string body = image("{}", {big});
   ASSERT_TRUE(fixture["n3"].push_manifest("team/app", "v1", body));
-  EXPECT_EQ(fixture.copies_of(digest(body)), 2U);
+  EXPECT_EQ(fixture.replica_count(digest(body)), 2U);
   EXPECT_EQ(fixture.shared.now().link(name("team/app"), digest(big)).value()->record.on.size(), 2U);
 }
 
-TEST(ClusterCopies, AMemberThatHasTheBytesIsNotSentThemAgain) {
+TEST(ClusterReplication, ExistingReplicaIsNotSentAgain) {
   TestCluster fixture(2);
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", big));
   ASSERT_TRUE(fixture["n1"].push_blob("team/other", big));
@@ -27,29 +27,29 @@ TEST(ClusterCopies, AMemberThatHasTheBytesIsNotSentThemAgain) {
   EXPECT_EQ(fixture["n2"].asked["blob.receipt"], 2);
 }
 
-// A member that is not of the layout takes pushes too, but its own disk does not count (H4).
-TEST(ClusterCopies, TheDiskOfAMemberOutsideTheLayoutDoesNotCount) {
+// A node outside the layout accepts pushes, but its own disk does not count as a replica (H4).
+TEST(ClusterReplication, ReplicaOutsideLayoutDoesNotCount) {
   TestCluster fixture(3);
   fixture.set_layout({"n1", "n2"}, 2);
   ASSERT_TRUE(fixture["n3"].push_blob("team/app", big));
   EXPECT_TRUE(fixture["n1"].has_file(digest(big)) && fixture["n2"].has_file(digest(big)));
 }
 
-// A member that drains stays in the layout until the others are settled, and takes pushes all that time.
-TEST(ClusterCopies, TheDiskOfAMemberThatDrainsDoesNotCount) {
+// A draining node stays in the layout and accepts pushes until the others have caught up.
+TEST(ClusterReplication, ReplicaOnDrainingNodeDoesNotCount) {
   TestCluster fixture(3);
   fixture.shared.must([](const catalog::Planning& p) { return plan_drain(p, "n1"); });
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", big));
   EXPECT_TRUE(fixture["n2"].has_file(digest(big)) && fixture["n3"].has_file(digest(big)));
 }
 
-TEST(ClusterCopies, ASingleMemberAsksNobody) {
+TEST(ClusterReplication, SingleNodeContactsNoPeer) {
   TestCluster fixture(1);
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", big));
   EXPECT_EQ(fixture.asked("blob.receipt"), 0);
 }
 
-TEST(ClusterCopies, WithoutASecondMemberAPushIsUnavailableAndAcknowledgesNothing) {
+TEST(ClusterReplication, PushWithoutSecondNodeIsUnavailable) {
   TestCluster fixture(2);
   fixture.stop("n2");
   EXPECT_TRUE(fails_with(fixture["n1"].push_blob("team/app", big), ErrorCode::unavailable, Subject::blob));
@@ -58,10 +58,10 @@ TEST(ClusterCopies, WithoutASecondMemberAPushIsUnavailableAndAcknowledgesNothing
   EXPECT_TRUE(fixture["n1"].push_blob("team/app", big));
 }
 
-TEST(ClusterCopies, AMemberThatIsGoneOrSilentIsReplacedByAnother) {
+TEST(ClusterReplication, StoppedOrPausedPeerIsReplaced) {
   for (const std::string lost : {"n2", "n3"}) {
     TestCluster fixture(3);
-    fixture.stop(lost, false);  // nobody has noticed yet
+    fixture.stop(lost, false);  // The other nodes have not noticed yet.
     for (int i = 0; i < 4; ++i) EXPECT_TRUE(fixture["n1"].push_blob("team/app", big + std::to_string(i))) << lost;
   }
   for (const std::string lost : {"n2", "n3"}) {
@@ -73,7 +73,7 @@ TEST(ClusterCopies, AMemberThatIsGoneOrSilentIsReplacedByAnother) {
   }
 }
 
-TEST(ClusterCopies, AMemberWhoseDiskFailsIsReplacedByAnother) {
+TEST(ClusterReplication, PeerWithFailingDiskIsReplaced) {
   for (const std::string bad : {"n2", "n3"}) {
     TestCluster fixture(3);
     for (int i = 0; i < 4; ++i) {
@@ -83,8 +83,9 @@ TEST(ClusterCopies, AMemberWhoseDiskFailsIsReplacedByAnother) {
   }
 }
 
-// The cut comes at many points of the transfer: the push ends whole, on two disks, or with an error and no name.
-TEST(ClusterCopies, APeerThatIsCutOffInTheMiddleLeavesNoHalfPush) {
+// The network is cut at many points of the transfer. The push must either succeed with two replicas or fail without a
+// link.
+TEST(ClusterReplication, PartitionAtAnyPointLeavesNoPartialPush) {
   std::set<std::string> outcomes;
   for (int step = 0; step < 60; ++step) {
     TestCluster fixture(2);
@@ -98,10 +99,10 @@ TEST(ClusterCopies, APeerThatIsCutOffInTheMiddleLeavesNoHalfPush) {
     fixture.shared.world.run_for(std::chrono::milliseconds(step));
     fixture.network.cut(io::NodeId("n1"), io::NodeId("n2"));
     ASSERT_TRUE(fixture.shared.world.run_until([&] { return done.has_value(); }, std::chrono::minutes(2))) << step;
-    const bool named = fixture.shared.now().blob(name("team/app"), digest(big)).value().has_value();
-    EXPECT_EQ(done->has_value(), named) << step;
-    if (named) {
-      EXPECT_EQ(fixture.copies_of(digest(big)), 2U) << step;
+    const bool linked = fixture.shared.now().blob(name("team/app"), digest(big)).value().has_value();
+    EXPECT_EQ(done->has_value(), linked) << step;
+    if (linked) {
+      EXPECT_EQ(fixture.replica_count(digest(big)), 2U) << step;
     }
     outcomes.insert(*done ? "done" : std::string(to_string(done->error().code)));
     fixture.network.heal();
@@ -112,16 +113,16 @@ TEST(ClusterCopies, APeerThatIsCutOffInTheMiddleLeavesNoHalfPush) {
   EXPECT_EQ(outcomes, (std::set<std::string>{"done", "unavailable"}));
 }
 
-// Ticks pass between the copies and the commit: receipts are asked for anew and no byte moves (H1).
-TEST(ClusterCopies, ReceiptsAreRenewedWithoutMovingBytes) {
+// GC ticks pass between the replication and the commit, so the receipts must be renewed (H1).
+TEST(ClusterReplication, ReceiptsAreRenewedWithoutMovingBytes) {
   TestCluster fixture(2);
-  auto session =
-      fixture["n1"].run(fixture["n1"].registry->begin_upload(fixture["n1"].alice(), name("team/app"), oci::Algorithm::sha256));
+  auto session = fixture["n1"].run(
+      fixture["n1"].registry->begin_upload(fixture["n1"].alice(), name("team/app"), oci::Algorithm::sha256));
   fixture["n1"].store.reachable = false;
   io::MemorySource source(as_bytes(big));
   auto finish = [&](io::ByteSource& body) {
-    return fixture["n1"].run(fixture["n1"].registry->finish_upload(fixture["n1"].alice(), name("team/app"), session->session,
-                                                           std::nullopt, body, digest(big)));
+    return fixture["n1"].run(fixture["n1"].registry->finish_upload(fixture["n1"].alice(), name("team/app"),
+                                                                   session->session, std::nullopt, body, digest(big)));
   };
   EXPECT_TRUE(fails_with(finish(source), ErrorCode::unavailable));
   fixture.tick(5);
@@ -131,7 +132,7 @@ TEST(ClusterCopies, ReceiptsAreRenewedWithoutMovingBytes) {
   EXPECT_EQ(fixture["n2"].asked["blob.put"], 1);
 }
 
-TEST(ClusterCopies, AReceiptOfAnotherDiskDoesNotCount) {
+TEST(ClusterReplication, ReceiptFromAnotherDiskDoesNotCount) {
   TestCluster fixture(3);
   catalog::NodeRecord moved;
   moved.disk = "another";
@@ -145,12 +146,12 @@ TEST(ClusterCopies, AReceiptOfAnotherDiskDoesNotCount) {
     ASSERT_TRUE(fixture["n1"].push_blob("team/app", content));
     EXPECT_TRUE(fixture["n3"].has_file(digest(content)));
   }
-  EXPECT_EQ(fixture["n1"].store.barriers, 0U);  // no plan was refused: another member was asked at once
+  EXPECT_EQ(fixture["n1"].store.barriers, 0U);  // No plan was rejected, so another peer was asked at once.
 }
 
-// ---- bytes that are missing here --------------------------------------------------------------------------------
+// ---- Fetching missing blobs ----
 
-TEST(ClusterCopies, AnyMemberServesWhatAnyOtherTook) {
+TEST(ClusterReplication, AnyNodeServesContentPushedToAnother) {
   TestCluster fixture(3);
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", big));
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "{}"));
@@ -163,11 +164,11 @@ TEST(ClusterCopies, AnyMemberServesWhatAnyOtherTook) {
   }
 }
 
-TEST(ClusterCopies, AThousandReadersMakeOneFetch) {
+TEST(ClusterReplication, ThousandReadersShareOneFetch) {
   TestCluster fixture(2);
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", big));
   ASSERT_TRUE(fixture["n2"].disk.remove(Member::path_of(digest(big))));
-  fixture.stop("n2", false);  // forgets its open files
+  fixture.stop("n2", false);  // The restart closes the cached file handles.
   fixture["n2"].start();
   const int before = fixture["n1"].asked["blob.get"];
   int whole = 0;
@@ -185,8 +186,7 @@ TEST(ClusterCopies, AThousandReadersMakeOneFetch) {
   EXPECT_EQ(fixture["n1"].asked["blob.get"] - before, 1);
 }
 
-// Whoever goes away, the fetch goes on for the others.
-TEST(ClusterCopies, AFetchOutlivesTheReaderThatBeganIt) {
+TEST(ClusterReplication, FetchOutlivesReaderThatStartedIt) {
   TestCluster fixture(2);
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", big));
   for (int step = 0; step < 40; ++step) {
@@ -207,20 +207,21 @@ TEST(ClusterCopies, AFetchOutlivesTheReaderThatBeganIt) {
     sim::run(fixture.shared.world, fixture["n2"].executor, first.close());
     sim::run(fixture.shared.world, fixture["n2"].executor, rest.join());
     EXPECT_EQ(whole, 5) << step;
-    ASSERT_TRUE(fixture.shared.world.run_until([&] { return fixture["n2"].has_file(digest(big)); }, std::chrono::minutes(1)));
+    ASSERT_TRUE(
+        fixture.shared.world.run_until([&] { return fixture["n2"].has_file(digest(big)); }, std::chrono::minutes(1)));
     EXPECT_EQ(fixture["n2"].staged_files(), 0U) << step;
   }
 }
 
-TEST(ClusterCopies, BytesThatNobodyHasNowAreUnavailableAndNeverUnknown) {
+TEST(ClusterReplication, BlobWithoutReachableReplicaIsUnavailable) {
   TestCluster fixture(3);
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", big));
-  const std::string holder = fixture["n2"].has_file(digest(big)) ? "n2" : "n3";
-  const std::string other = holder == "n2" ? "n3" : "n2";
+  const std::string replica_node = fixture["n2"].has_file(digest(big)) ? "n2" : "n3";
+  const std::string other = replica_node == "n2" ? "n3" : "n2";
   fixture.stop("n1");
-  fixture.stop(holder);
+  fixture.stop(replica_node);
   EXPECT_EQ(fixture[other].pull_blob("team/app", digest(big)), "unavailable");
-  // A peer that lacks it too never asks onward (T9).
+  // A peer that also lacks the blob never forwards the request (T9).
   fixture["n1"].start();
   ASSERT_TRUE(fixture["n1"].disk.remove(Member::path_of(digest(big))));
   fixture["n1"].stop();
@@ -228,16 +229,16 @@ TEST(ClusterCopies, BytesThatNobodyHasNowAreUnavailableAndNeverUnknown) {
   EXPECT_EQ(fixture[other].pull_blob("team/app", digest(big)), "unavailable");
   EXPECT_EQ(fixture["n1"].asked["blob.get"], 1);
   EXPECT_EQ(fixture[other].asked["blob.get"], 0);
-  fixture[holder].start();
+  fixture[replica_node].start();
   EXPECT_EQ(fixture[other].pull_blob("team/app", digest(big)), big);
 }
 
-TEST(ClusterCopies, ASourceThatFallsSilentIsLeftForAnotherAndItsBytesAreKept) {
+TEST(ClusterReplication, StalledSourceIsReplaced) {
   TestCluster fixture(3);
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", big));
-  const std::string holder = fixture["n2"].has_file(digest(big)) ? "n2" : "n3";
-  const std::string reader = holder == "n2" ? "n3" : "n2";
-  for (const std::string& silent : {std::string("n1"), holder}) {
+  const std::string replica_node = fixture["n2"].has_file(digest(big)) ? "n2" : "n3";
+  const std::string reader = replica_node == "n2" ? "n3" : "n2";
+  for (const std::string& silent : {std::string("n1"), replica_node}) {
     (void)fixture[reader].disk.remove(Member::path_of(digest(big)));
     fixture.stop(reader, false);
     fixture[reader].start();

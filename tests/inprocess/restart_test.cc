@@ -1,15 +1,15 @@
-// Upload sessions whose members are started anew: they are waited for, and go on where the bytes are.
+// Tests that upload sessions survive node restarts. Requests wait for a restarting node and resume where the data is.
 #include "registry/testing/takeover_fixture.h"
 
 namespace hansa::registry::testing {
 namespace {
 
-TEST_F(ClusterTakeover, AMemberThatIsStartedAnewIsWaitedFor) {
+TEST_F(ClusterTakeover, RequestWaitsForRestartingOwner) {
   const auto none = begin("n1");
   const auto some = begin("n1");
   ASSERT_TRUE(append("n1", some, "abc"));
-  fixture["n1"].pulses->begin_shutdown();
-  fixture.shared.world.run_for(cluster::pulse_interval * 2);
+  fixture["n1"].heartbeats->begin_shutdown();
+  fixture.shared.world.run_for(cluster::heartbeat_interval * 2);
   fixture.stop("n1", false);
   std::vector<Result<UploadStatus>> done;
   const auto ask = [](Member& at, oci::RepositoryName where, std::string session, std::uint64_t first,
@@ -31,25 +31,24 @@ TEST_F(ClusterTakeover, AMemberThatIsStartedAnewIsWaitedFor) {
   EXPECT_EQ(status("n2", some)->received, 6U);
 }
 
-// The one that is asked knows that a peer comes back, and asks it again: the one that opened the upload, or another
-// that may have it.
-TEST_F(ClusterTakeover, AMemberThatIsAskedWaitsForOneThatIsStartedAnew) {
+// The node that receives the request waits for any restarting peer, whether it opened the upload or may have a replica.
+TEST_F(ClusterTakeover, SearchWaitsForRestartingPeer) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   lose("n1");
-  const std::string taker = keeper();
-  ASSERT_EQ(received(append(other(taker), session, "def", 3)), 6U);  // which knows from here who has it
+  const std::string owner = relay_peer();
+  ASSERT_EQ(received(append(other(owner), session, "def", 3)), 6U);  // The forwarding node now knows the new owner.
   fixture["n1"].start();
   fixture.settle();
-  ASSERT_EQ(received(status("n1", session)), 6U);  // and so does this one
+  ASSERT_EQ(received(status("n1", session)), 6U);  // n1 now knows the new owner too.
   std::uint64_t size = 6;
-  const std::vector<std::pair<std::string, std::string>> turns = {{other(taker), "n1"}, {"n1", other(taker)}};
+  const std::vector<std::pair<std::string, std::string>> turns = {{other(owner), "n1"}, {"n1", other(owner)}};
   for (const auto& [asked, restarted] : turns) {
-    fixture[taker].stop();  // what it has lies on its disk, and is open no more
-    fixture[taker].start();
+    fixture[owner].stop();  // After the restart the session exists only on disk.
+    fixture[owner].start();
     fixture.settle();
-    fixture[restarted].pulses->begin_shutdown();
-    fixture.shared.world.run_for(cluster::pulse_interval * 2);
+    fixture[restarted].heartbeats->begin_shutdown();
+    fixture.shared.world.run_for(cluster::heartbeat_interval * 2);
     fixture.stop(restarted, false);
     std::optional<Result<UploadStatus>> done;
     const auto ask = [this, &session, &size](Member& at, std::optional<Result<UploadStatus>>* out) -> io::Task<void> {
@@ -62,14 +61,14 @@ TEST_F(ClusterTakeover, AMemberThatIsAskedWaitsForOneThatIsStartedAnew) {
     fixture.shared.world.run_for(600ms);
     fixture[restarted].start();
     ASSERT_TRUE(fixture.shared.world.run_until([&] { return done.has_value(); }, 1min));
-    EXPECT_EQ(received(*done), size + 3) << restarted << " was started anew";
+    EXPECT_EQ(received(*done), size + 3) << restarted << " was restarted";
     size += 3;
     fixture.settle();
   }
 }
 
-// A rolling restart: each has only what lies on its disk, and they say the same.
-TEST_F(ClusterTakeover, ARestartOfAllMembersLeavesTheUploadWhereItWas) {
+// After a rolling restart the nodes have only their staged files, which are all of the same size.
+TEST_F(ClusterTakeover, RollingRestartPreservesUpload) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   for (const std::string id : {"n1", "n2", "n3"}) {
@@ -83,7 +82,7 @@ TEST_F(ClusterTakeover, ARestartOfAllMembersLeavesTheUploadWhereItWas) {
   EXPECT_TRUE(finish("n2", session, "abcdef"));
 }
 
-TEST_F(ClusterTakeover, AnOwnerThatComesBackWithAnOlderPartPassesItsRequestsOn) {
+TEST_F(ClusterTakeover, FormerOwnerWithOlderDataForwardsRequests) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   lose("n1");
@@ -93,15 +92,15 @@ TEST_F(ClusterTakeover, AnOwnerThatComesBackWithAnOlderPartPassesItsRequestsOn) 
   EXPECT_EQ(fixture["n1"].staged_files(), 1U);
   EXPECT_EQ(received(status("n1", session)), 6U);
   EXPECT_EQ(received(append("n1", session, "ghi", 6)), 9U);
-  // The third one asks the first, which says who has it now: a small body goes along.
+  // n3 asks n1, which reports the new owner. The small body can be resent there.
   EXPECT_EQ(received(append("n3", session, "jkl", 9)), 12U);
   EXPECT_EQ(received(status("n3", session)), 12U);
   ASSERT_TRUE(finish("n1", session, "abcdefghijkl"));
-  EXPECT_EQ(fixture.copies_of(digest("abcdefghijkl")), 2U);
+  EXPECT_EQ(fixture.replica_count(digest("abcdefghijkl")), 2U);
 }
 
-// Power loss takes what was not synced: a 202 promises memory of two members, not their disks.
-TEST_F(ClusterTakeover, AnOwnerThatLostItsBytesGoesOnWithThePeers) {
+// A power loss discards unsynced data. A 202 promises only that two nodes have the bytes in memory.
+TEST_F(ClusterTakeover, OwnerThatLostItsDataResumesFromReplica) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   fixture.stop("n1");
@@ -113,7 +112,7 @@ TEST_F(ClusterTakeover, AnOwnerThatLostItsBytesGoesOnWithThePeers) {
   EXPECT_TRUE(finish("n2", session, "abcdef"));
 }
 
-TEST_F(ClusterTakeover, APeerThatStartedAnewTakesTheUploadFromItsStart) {
+TEST_F(ClusterTakeover, RestartedPeerReceivesUploadFromStart) {
   TestCluster two(2);
   two.settle();
   Member& n1 = two["n1"];

@@ -1,11 +1,11 @@
-// Upload sessions whose member is lost, on simulated members: who has the bytes goes on with them.
+// Tests on a simulated cluster that a node with a replica takes over an upload session whose owner has failed.
 #include "registry/testing/interruptible_body.h"
 #include "registry/testing/takeover_fixture.h"
 
 namespace hansa::registry::testing {
 namespace {
 
-TEST_F(ClusterTakeover, AnUploadWhoseMemberIsLostGoesOnThroughAnyOtherAfterWhatWasAcknowledged) {
+TEST_F(ClusterTakeover, UploadResumesThroughAnyNodeAfterOwnerFails) {
   const auto session = begin("n1");
   ASSERT_EQ(received(append("n2", session, "a short chunk, ")), 15U);
   ASSERT_EQ(received(append("n3", session, large, 15)), 15 + large.size());
@@ -19,22 +19,22 @@ TEST_F(ClusterTakeover, AnUploadWhoseMemberIsLostGoesOnThroughAnyOtherAfterWhatW
   ASSERT_EQ(received(append("n2", session, large)), acknowledged + 4 + large.size());
   const std::string whole = "a short chunk, " + large + "short again" + "more" + large + "end";
   ASSERT_TRUE(finish("n2", session, whole, "end"));
-  EXPECT_TRUE(finish("n3", session, whole));  // repeated
+  EXPECT_TRUE(finish("n3", session, whole));  // A repeated PUT.
   EXPECT_EQ(fixture["n3"].pull_blob("team/app", digest(whole)), whole);
-  EXPECT_EQ(fixture.copies_of(digest(whole)), 2U);
+  EXPECT_EQ(fixture.replica_count(digest(whole)), 2U);
   EXPECT_EQ(fixture.shared.now().link(repository, digest(whole)).value()->record.on.size(), 2U);
   EXPECT_EQ(fixture["n2"].staged_files() + fixture["n3"].staged_files(), 0U);
-  EXPECT_EQ(fixture.asked("blob.put"), 0);  // the new member relays on while the bytes come
+  EXPECT_EQ(fixture.asked("blob.put"), 0);  // The new owner relayed the bytes as they arrived.
 }
 
-TEST_F(ClusterTakeover, ALeaseThatStillStandsDoesNotHoldUpWhoHasTheBytes) {
+TEST_F(ClusterTakeover, TakeoverDoesNotWaitForLeaseExpiry) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   lose("n1", false);
   EXPECT_EQ(received(status("n2", session)), 3U);
 }
 
-TEST_F(ClusterTakeover, AMomentsSilenceIsUnavailable) {
+TEST_F(ClusterTakeover, BriefPartitionIsUnavailableWithoutTakeover) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   fixture.network.cut(io::NodeId("n1"), io::NodeId("n2"));
@@ -46,36 +46,37 @@ TEST_F(ClusterTakeover, AMomentsSilenceIsUnavailable) {
   EXPECT_EQ(received(append("n2", session, "def")), 6U);
 }
 
-TEST_F(ClusterTakeover, NobodyElseCanTakeIt) {
+TEST_F(ClusterTakeover, OtherUserOrRepositoryCannotTakeOver) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   lose("n1");
   for (const std::string at : {"n2", "n3"}) {
     fixture[at].rights->creators.insert("dave");
     EXPECT_TRUE(fails_with(status(at, session, "dave"), ErrorCode::not_found, Subject::upload));
-    auto elsewhere = fixture[at].run(fixture[at].registry->upload_status(fixture[at].alice(), name("team/other"), session));
+    auto elsewhere =
+        fixture[at].run(fixture[at].registry->upload_status(fixture[at].alice(), name("team/other"), session));
     EXPECT_TRUE(fails_with(elsewhere, ErrorCode::not_found, Subject::upload));
   }
   EXPECT_EQ(fixture["n2"].registry->open_uploads() + fixture["n3"].registry->open_uploads(), 0U);
   EXPECT_EQ(received(status("n2", session)), 3U);
 }
 
-// A member's word for another user does not help either: the keeper checks the id itself.
-TEST_F(ClusterTakeover, WhatIsAskedForAnotherUserIsNotFoundWhoeverAsks) {
+// The node with the replica verifies the session id itself, even if the request comes from a peer.
+TEST_F(ClusterTakeover, PeerSearchForOtherUserOrRepositoryIsNotFound) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   const auto found = [&](const std::string& user, const std::string& repo) {
     const std::string arguments =
         R"({"repository":")" + repo + R"(","user":")" + user + R"(","session":")" + session + R"("})";
     io::PeerRequest request{.verb = "upload.find", .arguments = arguments, .body = nullptr};
-    return fixture["n1"].run(fixture["n1"].peer->call(io::NodeId(keeper()), std::move(request)));
+    return fixture["n1"].run(fixture["n1"].peer->call(io::NodeId(relay_peer()), std::move(request)));
   };
   EXPECT_TRUE(found("alice", "team/app"));
   EXPECT_TRUE(fails_with(found("dave", "team/app"), ErrorCode::not_found));
   EXPECT_TRUE(fails_with(found("alice", "team/other"), ErrorCode::not_found));
 }
 
-TEST_F(ClusterTakeover, WithoutBytesItIsUnavailableWhileTheLeaseStandsAndNotFoundAfterwards) {
+TEST_F(ClusterTakeover, EmptySessionIsUnavailableUntilLeaseExpiresThenNotFound) {
   const auto session = begin("n1");
   lose("n1", false);
   EXPECT_TRUE(fails_with(status("n2", session), ErrorCode::unavailable, Subject::upload));
@@ -85,19 +86,19 @@ TEST_F(ClusterTakeover, WithoutBytesItIsUnavailableWhileTheLeaseStandsAndNotFoun
   EXPECT_TRUE(fails_with(finish("n3", session, "abc", "abc"), ErrorCode::not_found, Subject::upload));
 }
 
-TEST_F(ClusterTakeover, WhenThePeerIsLostTooTheUploadIsNotFound) {
+TEST_F(ClusterTakeover, UploadIsNotFoundIfOwnerAndPeerFail) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
-  const std::string left = other(keeper());
+  const std::string left = other(relay_peer());
   lose("n1");
-  lose(keeper());
+  lose(relay_peer());
   EXPECT_TRUE(fails_with(status(left, session), ErrorCode::not_found, Subject::upload));
 }
 
-TEST_F(ClusterTakeover, TheNewMemberRelaysOnSoThatItMayBeLostToo) {
+TEST_F(ClusterTakeover, UploadSurvivesSecondTakeover) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, large));
-  const std::string second = keeper();
+  const std::string second = relay_peer();
   const std::string third = other(second);
   lose("n1");
   ASSERT_EQ(received(status(third, session)), large.size());
@@ -110,50 +111,51 @@ TEST_F(ClusterTakeover, TheNewMemberRelaysOnSoThatItMayBeLostToo) {
   EXPECT_EQ(fixture["n1"].pull_blob("team/app", digest(large + "more")), large + "more");
 }
 
-// A 202 stands for two members: a peer that is lost is replaced before the next one.
-TEST_F(ClusterTakeover, ALostPeerIsReplacedByOneThatIsSentEverything) {
+// A 202 promises two replicas, so a lost peer is replaced before the next response.
+TEST_F(ClusterTakeover, ReplacementPeerReceivesAllBytes) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, large));
-  const std::string lost = keeper();
+  const std::string lost = relay_peer();
   fixture.stop(lost);  // not noticed yet
   ASSERT_EQ(received(append("n1", session, "more")), large.size() + 4);
   lose("n1");
   EXPECT_EQ(received(status(other(lost), session)), large.size() + 4);
 }
 
-// Its one copy elsewhere is what the peer has from before, until all has come again.
-TEST_F(ClusterTakeover, ARelayThatBeginsAnewAtTheSamePeerKeepsWhatThePeerHas) {
+// The peer's existing bytes are the only other replica until everything has been resent.
+TEST_F(ClusterTakeover, NewRelayToSamePeerKeepsItsBytes) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, large));
-  const io::NodeId peer(keeper());
-  fixture.stop(other(keeper()));
+  const io::NodeId peer(relay_peer());
+  fixture.stop(other(relay_peer()));
   const auto cut = [&] { fixture.network.cut(io::NodeId("n1"), peer); };
   const auto append_from = [&](io::ByteSource& body) {
-    auto appended = fixture["n1"].run(fixture["n1"].registry->append_upload(fixture["n1"].alice(), repository, session, {}, body));
+    auto appended =
+        fixture["n1"].run(fixture["n1"].registry->append_upload(fixture["n1"].alice(), repository, session, {}, body));
     static_cast<void>(appended.has_value());
   };
-  BodyWithAPoint broken(large, 1'000'000, cut);
+  InterruptibleBody broken(large, 1'000'000, cut);
   append_from(broken);
   fixture.network.heal();
   fixture.settle();
-  BodyWithAPoint again(large, 500'000, cut);
+  InterruptibleBody again(large, 500'000, cut);
   append_from(again);
   EXPECT_GE(fixture[peer.value()].asked["relay.append"], 3);
   lose("n1");
   EXPECT_GE(received(status(peer.value(), session)), large.size());
 }
 
-// The same for one that was started anew and is lost before all has come again.
-TEST_F(ClusterTakeover, ARestartOfTheMemberTakesNothingFromThePeer) {
+// The same applies if the owner restarts and then fails before it has resent everything.
+TEST_F(ClusterTakeover, OwnerRestartKeepsPeersBytes) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, large));
-  const io::NodeId peer(keeper());
-  fixture.stop(other(keeper()));
+  const io::NodeId peer(relay_peer());
+  fixture.stop(other(relay_peer()));
   fixture.stop("n1");
   fixture["n1"].start();
   fixture.settle();
   const auto cut = [&] { fixture.network.cut(io::NodeId("n1"), peer); };
-  BodyWithAPoint body(large, 500'000, cut);
+  InterruptibleBody body(large, 500'000, cut);
   const auto appended =
       fixture["n1"].run(fixture["n1"].registry->append_upload(fixture["n1"].alice(), repository, session, {}, body));
   static_cast<void>(appended.has_value());
@@ -161,7 +163,7 @@ TEST_F(ClusterTakeover, ARestartOfTheMemberTakesNothingFromThePeer) {
   EXPECT_GE(received(status(peer.value(), session)), large.size());
 }
 
-TEST_F(ClusterTakeover, ABodyWithoutARangeIsRefusedUntilTheClientHasAsked) {
+TEST_F(ClusterTakeover, BodyWithoutRangeIsRejectedUntilStatusRequest) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   lose("n1");
@@ -172,16 +174,16 @@ TEST_F(ClusterTakeover, ABodyWithoutARangeIsRefusedUntilTheClientHasAsked) {
   EXPECT_TRUE(finish("n3", session, "abcdef"));
 }
 
-// What docker does: one PATCH, then a PUT without a body.
-TEST_F(ClusterTakeover, APutWithoutABodyEndsAnUploadWhoseMemberIsLost) {
+// Docker sends one PATCH and then a PUT without a body.
+TEST_F(ClusterTakeover, EmptyPutFinishesUploadAfterOwnerFails) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, large));
   lose("n1");
-  ASSERT_TRUE(finish(other(keeper()), session, large));
-  EXPECT_EQ(fixture.copies_of(digest(large)), 2U);
+  ASSERT_TRUE(finish(other(relay_peer()), session, large));
+  EXPECT_EQ(fixture.replica_count(digest(large)), 2U);
 }
 
-TEST_F(ClusterTakeover, APutIsRepeatedAfterTheLossOfTheMemberThatDidIt) {
+TEST_F(ClusterTakeover, RepeatedPutSucceedsAfterOwnerFails) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   ASSERT_TRUE(finish("n1", session, "abc"));
@@ -190,8 +192,8 @@ TEST_F(ClusterTakeover, APutIsRepeatedAfterTheLossOfTheMemberThatDidIt) {
   EXPECT_TRUE(fails_with(finish("n2", session, "other"), ErrorCode::not_found, Subject::upload));
 }
 
-// Its view shows the blob, but perhaps no more the truth: the blob may have been deleted through another (P8).
-TEST_F(ClusterTakeover, APutIsNotRepeatedByAMemberThatHasLostTheMetadataStore) {
+// The node's view shows the blob, but the blob may have been deleted through another node (P8).
+TEST_F(ClusterTakeover, RepeatedPutIsUnavailableWithoutMetadataStore) {
   const auto session = begin("n1");
   ASSERT_TRUE(finish("n1", session, "abc", "abc"));
   lose("n1");
@@ -203,12 +205,12 @@ TEST_F(ClusterTakeover, APutIsNotRepeatedByAMemberThatHasLostTheMetadataStore) {
   EXPECT_TRUE(fails_with(finish("n2", session, "abc"), ErrorCode::not_found, Subject::upload));
 }
 
-// The bytes of a PATCH under way: as many as came. Nothing tells the peer that its sender is gone.
-TEST_F(ClusterTakeover, AChunkWhoseMemberHangsInTheMiddleGoesOnWhereThePeerStands) {
+// The peer is not notified that the sender hangs. It keeps the part of the PATCH that has arrived.
+TEST_F(ClusterTakeover, ResumesAtPeersOffsetIfOwnerHangsMidChunk) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   std::optional<Result<UploadStatus>> sent;
-  BodyWithAPoint body(large, 1'500'000, [&] { fixture["n1"].executor.pause(1h); });
+  InterruptibleBody body(large, 1'500'000, [&] { fixture["n1"].executor.pause(1h); });
   io::TaskScope scope(fixture["n1"].executor);
   auto send = [&]() -> io::Task<void> {
     sent.emplace(
@@ -216,13 +218,13 @@ TEST_F(ClusterTakeover, AChunkWhoseMemberHangsInTheMiddleGoesOnWhereThePeerStand
   };
   scope.spawn("send", send());
   fixture.shared.world.run_for(3s);
-  const auto stands = status("n2", session);
-  ASSERT_TRUE(stands) << describe(stands.error());
-  EXPECT_GE(stands->received, 1'000'000U);
-  EXPECT_LE(stands->received, 1'500'003U);
-  EXPECT_EQ(received(status("n3", session)), stands->received);
-  const std::string rest = large.substr(stands->received - 3);
-  ASSERT_EQ(received(append("n3", session, rest, stands->received)), large.size() + 3);
+  const auto progress = status("n2", session);
+  ASSERT_TRUE(progress) << describe(progress.error());
+  EXPECT_GE(progress->received, 1'000'000U);
+  EXPECT_LE(progress->received, 1'500'003U);
+  EXPECT_EQ(received(status("n3", session)), progress->received);
+  const std::string rest = large.substr(progress->received - 3);
+  ASSERT_EQ(received(append("n3", session, rest, progress->received)), large.size() + 3);
   ASSERT_TRUE(finish("n2", session, "abc" + large));
   EXPECT_EQ(fixture["n3"].pull_blob("team/app", digest("abc" + large)), "abc" + large);
   fixture.shared.world.run_for(1h);
@@ -230,8 +232,8 @@ TEST_F(ClusterTakeover, AChunkWhoseMemberHangsInTheMiddleGoesOnWhereThePeerStand
   sim::run(fixture.shared.world, fixture["n1"].executor, scope.join());
 }
 
-// At many points of a chunk: its member is cut off, and the client goes on elsewhere, where it is told to.
-TEST_F(ClusterTakeover, AMemberThatIsLostAnywhereInAChunkLosesNothingAcknowledged) {
+// The owner is isolated at many points of a chunk. The client resumes on another node, at the reported offset.
+TEST_F(ClusterTakeover, OwnerFailureAtAnyPointLosesNoAcknowledgedBytes) {
   std::set<bool> outcomes;
   for (int step = 0; step < 40; ++step) {
     TestCluster fresh(3);
@@ -241,7 +243,7 @@ TEST_F(ClusterTakeover, AMemberThatIsLostAnywhereInAChunkLosesNothingAcknowledge
     const auto session = n1.run(n1.registry->begin_upload(n1.alice(), repository, oci::Algorithm::sha256))->session;
     io::MemorySource first(as_bytes(std::string_view("first")));
     ASSERT_TRUE(n1.run(n1.registry->append_upload(n1.alice(), repository, session, std::nullopt, first)));
-    BodyWithAPoint body(large, large.size(), nullptr);
+    InterruptibleBody body(large, large.size(), nullptr);
     std::optional<Result<UploadStatus>> sent;
     io::TaskScope scope(n2.executor);
     auto send = [&]() -> io::Task<void> {
@@ -256,27 +258,27 @@ TEST_F(ClusterTakeover, AMemberThatIsLostAnywhereInAChunkLosesNothingAcknowledge
     fresh.shared.world.run_for(2s);
     outcomes.insert(sent->has_value());
     const std::uint64_t acknowledged = *sent ? (*sent)->received : 5;
-    const auto stands = n2.run(n2.registry->upload_status(n2.alice(), repository, session));
-    ASSERT_TRUE(stands) << step << ": " << describe(stands.error());
-    EXPECT_GE(stands->received, acknowledged) << step;
-    const std::string rest = large.substr(stands->received - 5);
+    const auto progress = n2.run(n2.registry->upload_status(n2.alice(), repository, session));
+    ASSERT_TRUE(progress) << step << ": " << describe(progress.error());
+    EXPECT_GE(progress->received, acknowledged) << step;
+    const std::string rest = large.substr(progress->received - 5);
     io::MemorySource last(as_bytes(rest));
     EXPECT_TRUE(n2.run(
         n2.registry->finish_upload(n2.alice(), repository, session, std::nullopt, last, digest("first" + large))))
         << step;
-    EXPECT_EQ(fresh.copies_of(digest("first" + large)), 2U) << step;
+    EXPECT_EQ(fresh.replica_count(digest("first" + large)), 2U) << step;
   }
   EXPECT_EQ(outcomes.size(), 2U);
 }
 
-// The peer's disk stood still for a moment. With two members nobody else could have the second copy.
-TEST_F(ClusterTakeover, ATakeOverThatCameToNothingLeavesTheOwnerItsSecondCopy) {
+// The peer's disk stalls briefly. With two nodes, no other peer could store the second replica.
+TEST_F(ClusterTakeover, FailedTakeoverKeepsSecondReplica) {
   TestCluster two(2);
   two.settle();
   Member& n1 = two["n1"];
   Member& n2 = two["n2"];
   const auto session = n1.run(n1.registry->begin_upload(n1.alice(), repository, oci::Algorithm::sha256))->session;
-  BodyWithAPoint body(large, 1'000'000, [&] { n2.disk.set_delay(3s, 3s); });
+  InterruptibleBody body(large, 1'000'000, [&] { n2.disk.set_delay(3s, 3s); });
   std::optional<Result<UploadStatus>> sent;
   io::TaskScope scope(n1.executor);
   auto send = [&]() -> io::Task<void> {
@@ -285,36 +287,36 @@ TEST_F(ClusterTakeover, ATakeOverThatCameToNothingLeavesTheOwnerItsSecondCopy) {
   scope.spawn("send", send());
   two.shared.world.run_for(100ms);
   EXPECT_TRUE(fails_with(n2.run(n2.relays->take_over(session)), ErrorCode::timeout));
-  n2.disk.set_delay(50ms, 50ms);  // so that the next chunk takes longer than a sender has that is cut off
+  n2.disk.set_delay(50ms, 50ms);  // The next chunk then takes longer than the takeover timeout.
   ASSERT_TRUE(two.shared.world.run_until([&] { return sent.has_value(); }, 1min));
   sim::run(two.shared.world, n1.executor, scope.join());
   two.shared.world.run_for(10s);
   io::MemorySource more(as_bytes(large));
   const auto appended = n1.run(n1.registry->append_upload(n1.alice(), repository, session, std::nullopt, more));
   ASSERT_EQ(received(appended), 2 * large.size());
-  const auto kept = n2.relays->kept(session);
+  const auto kept = n2.relays->find_received(session);
   ASSERT_TRUE(kept);
   EXPECT_EQ(kept->size, 2 * large.size());
 }
 
-// Its old owner wakes up just then, and sends the upload from its start.
-TEST_F(ClusterTakeover, WhileAnUploadIsTakenOverNobodyElseWritesToItsFile) {
+// The former owner resumes during the takeover and relays the upload from its start.
+TEST_F(ClusterTakeover, TakeoverExcludesOtherWriters) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
-  const auto send_anew = [&](const std::string& to) {
+  const auto resend = [&](const std::string& to) {
     const std::string arguments = R"({"id":")" + session + R"(","algorithm":"sha256","term":0,"offset":0})";
     io::PeerRequest request{.verb = "relay.append",
                             .arguments = arguments,
                             .body = std::make_shared<io::MemorySource>(as_bytes(std::string_view("other")))};
     return fixture["n1"].run(fixture["n1"].peer->call(io::NodeId(to), std::move(request)));
   };
-  const std::string second = keeper();
+  const std::string second = relay_peer();
   for (const std::string& at : {second, other(second)}) {
     Member& member = fixture[at];
     auto taken = member.run(member.relays->take_over(session));
     ASSERT_TRUE(taken) << at;
     EXPECT_EQ(taken->staged != nullptr, at == second);
-    EXPECT_TRUE(fails_with(send_anew(at), ErrorCode::unavailable, Subject::upload)) << at;
+    EXPECT_TRUE(fails_with(resend(at), ErrorCode::unavailable, Subject::upload)) << at;
     if (taken->staged) {
       EXPECT_TRUE(member.run(member.blobs->finish(taken->staged, digest("abc"))));
     }
@@ -324,8 +326,8 @@ TEST_F(ClusterTakeover, WhileAnUploadIsTakenOverNobodyElseWritesToItsFile) {
   }
 }
 
-// Two ask at the same time, and the owner wakes up again: one member goes on, and the owner learns of it.
-TEST_F(ClusterTakeover, ASlowOwnerIsNotTakenOverTwiceAndGivesWayWhenItWakesUp) {
+// Two nodes search at the same time, and then the owner resumes. Only one node takes over, and the owner detects it.
+TEST_F(ClusterTakeover, PausedOwnerIsTakenOverOnceAndYields) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, large));
   fixture["n1"].executor.pause(20s);
@@ -341,7 +343,7 @@ TEST_F(ClusterTakeover, ASlowOwnerIsNotTakenOverTwiceAndGivesWayWhenItWakesUp) {
   three.spawn("ask", ask("n3"));
   ASSERT_TRUE(fixture.shared.world.run_until([&] { return answers.size() == 2; }, 15s));
   for (const auto& [at, answer] : answers) {
-    // One request of a session at a time.
+    // A session serves only one request at a time.
     EXPECT_TRUE(answer ? answer->received == large.size() : answer.error().code == ErrorCode::too_many) << at;
   }
   sim::run(fixture.shared.world, fixture["n2"].executor, two.join());
@@ -349,7 +351,7 @@ TEST_F(ClusterTakeover, ASlowOwnerIsNotTakenOverTwiceAndGivesWayWhenItWakesUp) {
   EXPECT_EQ(fixture["n2"].registry->open_uploads() + fixture["n3"].registry->open_uploads(), 1U);
   ASSERT_EQ(received(append("n3", session, "more", large.size())), large.size() + 4);
   fixture.shared.world.run_for(30s);
-  // The old owner still has its part in memory, and learns from its peer that the upload goes on elsewhere.
+  // The former owner still has the session in memory, and learns of the takeover from its peer.
   EXPECT_EQ(fixture["n1"].registry->open_uploads(), 1U);
   EXPECT_TRUE(fails_with(append("n1", session, "other", large.size()), ErrorCode::unavailable, Subject::upload));
   EXPECT_EQ(fixture["n1"].registry->open_uploads(), 0U);
@@ -357,7 +359,7 @@ TEST_F(ClusterTakeover, ASlowOwnerIsNotTakenOverTwiceAndGivesWayWhenItWakesUp) {
   EXPECT_TRUE(finish("n1", session, large + "more"));
 }
 
-TEST_F(ClusterTakeover, AnOwnerThatWasCutOffSaysNothingOld) {
+TEST_F(ClusterTakeover, PartitionedOwnerReportsNoOutdatedOffset) {
   const auto session = begin_and_cut_off();
   ASSERT_EQ(received(append("n2", session, "def", 3)), 6U);
   fixture.network.readmit(io::NodeId("n1"));
@@ -367,8 +369,8 @@ TEST_F(ClusterTakeover, AnOwnerThatWasCutOffSaysNothingOld) {
   EXPECT_TRUE(finish("n1", session, "abcdef"));
 }
 
-// Its bytes are not the digest's, but the upload is sound elsewhere.
-TEST_F(ClusterTakeover, AnOwnerThatWasCutOffDoesNotRefuseAPutForGood) {
+// The former owner's bytes do not match the digest, but the new owner has the complete upload.
+TEST_F(ClusterTakeover, PartitionedOwnerFailsPutWithRetryableError) {
   const auto session = begin_and_cut_off();
   ASSERT_EQ(received(append("n2", session, "def", 3)), 6U);
   fixture.network.readmit(io::NodeId("n1"));
@@ -378,7 +380,7 @@ TEST_F(ClusterTakeover, AnOwnerThatWasCutOffDoesNotRefuseAPutForGood) {
   EXPECT_EQ(fixture["n1"].pull_blob("team/app", digest("abcdef")), "abcdef");
 }
 
-TEST_F(ClusterTakeover, AnOwnerThatWasCutOffRepeatsAPutThatIsDone) {
+TEST_F(ClusterTakeover, PartitionedOwnerAcceptsRepeatedPut) {
   const auto session = begin_and_cut_off();
   ASSERT_TRUE(finish("n2", session, "abcdef", "def"));
   fixture.network.readmit(io::NodeId("n1"));
@@ -389,8 +391,8 @@ TEST_F(ClusterTakeover, AnOwnerThatWasCutOffRepeatsAPutThatIsDone) {
   EXPECT_EQ(fixture["n1"].staged_files(), 0U);
 }
 
-// Also when the peer that it would send its bytes to now has not heard of it.
-TEST_F(ClusterTakeover, AnOwnerThatWentOnAloneWhileItWasCutOffGivesWay) {
+// The former owner must yield even if its new relay peer knows nothing about the takeover.
+TEST_F(ClusterTakeover, OwnerThatContinuedDuringPartitionYields) {
   const auto session = begin("n1");
   ASSERT_EQ(received(append("n1", session, "abc")), 3U);
   fixture.network.isolate(io::NodeId("n1"));
@@ -398,27 +400,28 @@ TEST_F(ClusterTakeover, AnOwnerThatWentOnAloneWhileItWasCutOffGivesWay) {
   fixture.shared.world.run_for(2s);
   ASSERT_EQ(received(status("n2", session)), 3U);
   fixture.network.readmit(io::NodeId("n1"));
-  fixture.set_layout({"n1", other(keeper())}, 2);
+  fixture.set_layout({"n1", other(relay_peer())}, 2);
   fixture.settle();
   EXPECT_TRUE(fails_with(append("n1", session, "ghi"), ErrorCode::unavailable, Subject::upload));
   EXPECT_EQ(received(append("n1", session, "def", 3)), 6U);
   EXPECT_TRUE(finish("n3", session, "abcdef"));
 }
 
-// Two members on the two sides of a cut are asked: the one that answers pings keeps the session.
-TEST_F(ClusterTakeover, AnOwnerThatItsPeerReachesIsNotTakenOver) {
+// Only one node is partitioned from the owner. The peer with the replica still reaches it, so the owner stays.
+TEST_F(ClusterTakeover, OwnerReachableByItsPeerIsNotTakenOver) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
-  const std::string cut_off = other(keeper());
+  const std::string cut_off = other(relay_peer());
   fixture.network.cut(io::NodeId("n1"), io::NodeId(cut_off));
   fixture.shared.world.run_for(2s);
   EXPECT_TRUE(fails_with(status(cut_off, session), ErrorCode::unavailable, Subject::upload));
-  EXPECT_EQ(fixture[keeper()].registry->open_uploads(), 0U);
-  EXPECT_EQ(received(status(keeper(), session)), 3U);
+  EXPECT_EQ(fixture[relay_peer()].registry->open_uploads(), 0U);
+  EXPECT_EQ(received(status(relay_peer(), session)), 3U);
 }
 
-// A 202 with nobody else in reach: the peer has less, and the client is told instead of being refused for good.
-TEST_F(ClusterTakeover, APutOfAnUploadThatLacksBytesIsToldWhereItStands) {
+// The owner acknowledged a chunk while no peer was reachable, so the replica is shorter. The client must be able to
+// resume.
+TEST_F(ClusterTakeover, PutOnShorterReplicaFailsWithRangeError) {
   const auto session = begin("n1");
   ASSERT_EQ(received(append("n1", session, "abc")), 3U);
   fixture.network.isolate(io::NodeId("n1"));
@@ -429,11 +432,10 @@ TEST_F(ClusterTakeover, APutOfAnUploadThatLacksBytesIsToldWhereItStands) {
   EXPECT_TRUE(finish("n2", session, "abcdef"));
 }
 
-// Two parts of one upload: while the member with more of it may answer, the one with less waits.
-TEST_F(ClusterTakeover, AnOlderPartIsNotTakenUpWhileAMemberThatMayHaveMoreIsSilentForAMoment) {
+TEST_F(ClusterTakeover, ShorterReplicaWaitsForBrieflyUnreachableNode) {
   const auto session = begin("n1");
   ASSERT_EQ(received(append("n1", session, "abc")), 3U);
-  const std::string older = keeper();
+  const std::string older = relay_peer();
   const std::string newer = other(older);
   fixture.network.cut(io::NodeId("n1"), io::NodeId(older));
   ASSERT_EQ(received(append("n1", session, "def")), 6U);
@@ -446,10 +448,10 @@ TEST_F(ClusterTakeover, AnOlderPartIsNotTakenUpWhileAMemberThatMayHaveMoreIsSile
   EXPECT_TRUE(finish(older, session, "abcdef"));
 }
 
-TEST_F(ClusterTakeover, ATakenUploadExpiresAsAnyOther) {
+TEST_F(ClusterTakeover, TakenOverUploadExpires) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
-  const std::string second = keeper();
+  const std::string second = relay_peer();
   lose("n1");
   ASSERT_TRUE(status(second, session));
   sim::run(fixture.shared.world, fixture[second].executor, fixture[second].relays->expire());
@@ -460,7 +462,7 @@ TEST_F(ClusterTakeover, ATakenUploadExpiresAsAnyOther) {
   EXPECT_TRUE(fails_with(status(second, session), ErrorCode::not_found, Subject::upload));
 }
 
-TEST_F(ClusterTakeover, AMemberTakesNoMoreUploadsThanItMayHaveOpen) {
+TEST_F(ClusterTakeover, TakeoverRespectsSessionLimit) {
   for (const std::string id : {"n2", "n3"}) {
     fixture[id].stop();
     fixture[id].max_uploads = 1;
@@ -469,7 +471,7 @@ TEST_F(ClusterTakeover, AMemberTakesNoMoreUploadsThanItMayHaveOpen) {
   fixture.settle();
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
-  const std::string second = keeper();
+  const std::string second = relay_peer();
   const auto own = begin(second);
   lose("n1");
   EXPECT_TRUE(fails_with(status(second, session), ErrorCode::too_many, Subject::upload));
@@ -477,7 +479,7 @@ TEST_F(ClusterTakeover, AMemberTakesNoMoreUploadsThanItMayHaveOpen) {
   EXPECT_EQ(received(status(second, session)), 3U);
 }
 
-TEST_F(ClusterTakeover, ACancelEndsATakenUpload) {
+TEST_F(ClusterTakeover, CancelRemovesTakenOverUpload) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n1", session, "abc"));
   lose("n1");

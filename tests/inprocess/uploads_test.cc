@@ -1,4 +1,4 @@
-// Upload sessions of a cluster: any member passes requests on to the one that has the session.
+// Tests that any node of a cluster forwards upload requests to the session's owner.
 #include "registry/testing/test_cluster.h"
 
 namespace hansa::registry::testing {
@@ -7,7 +7,8 @@ namespace {
 class ClusterUploads : public ::testing::Test {
  protected:
   std::string begin(const std::string& at, const std::string& user = "alice") {
-    auto begun = fixture[at].run(fixture[at].registry->begin_upload(fixture[at].as(user), repository, oci::Algorithm::sha256));
+    auto begun =
+        fixture[at].run(fixture[at].registry->begin_upload(fixture[at].as(user), repository, oci::Algorithm::sha256));
     EXPECT_TRUE(begun) << describe(begun.error());
     return begun->session;
   }
@@ -17,7 +18,8 @@ class ClusterUploads : public ::testing::Test {
   Result<UploadStatus> append(const std::string& at, const std::string& session, const std::string& text,
                               std::optional<ChunkRange> range = std::nullopt) {
     io::MemorySource source(as_bytes(text));
-    return fixture[at].run(fixture[at].registry->append_upload(fixture[at].alice(), repository, session, range, source));
+    return fixture[at].run(
+        fixture[at].registry->append_upload(fixture[at].alice(), repository, session, range, source));
   }
   Result<void> finish(const std::string& at, const std::string& session, const std::string& text,
                       const oci::Digest& expected) {
@@ -33,7 +35,7 @@ class ClusterUploads : public ::testing::Test {
   TestCluster fixture{3};
 };
 
-TEST_F(ClusterUploads, ASessionGoesOnThroughAnyMember) {
+TEST_F(ClusterUploads, SessionContinuesThroughAnyNode) {
   const auto session = begin("n1");
   EXPECT_EQ(append("n2", session, "abc")->received, 3U);
   EXPECT_EQ(append("n3", session, "def", ChunkRange{.first = 3, .last = 5})->received, 6U);
@@ -41,7 +43,7 @@ TEST_F(ClusterUploads, ASessionGoesOnThroughAnyMember) {
   EXPECT_EQ(status("n1", session)->session, session);
   ASSERT_TRUE(finish("n3", session, "ghi", digest("abcdefghi")));
   EXPECT_EQ(fixture["n2"].pull_blob("team/app", digest("abcdefghi")), "abcdefghi");
-  // Its end is remembered by its owner: a repeated PUT through any member succeeds again.
+  // The owner remembers the finished session, so a repeated PUT succeeds through any node.
   EXPECT_TRUE(finish("n2", session, "", digest("abcdefghi")));
   EXPECT_TRUE(fails_with(status("n2", session), ErrorCode::not_found, Subject::upload));
 }
@@ -54,7 +56,7 @@ TEST_F(ClusterUploads, LargeBodiesAreStreamedThrough) {
   EXPECT_EQ(fixture["n1"].pull_blob("team/app", digest(text + text)), text + text);
 }
 
-TEST_F(ClusterUploads, ErrorsComeBackAsTheyAre) {
+TEST_F(ClusterUploads, OwnersErrorsAreReturnedUnchanged) {
   const auto session = begin("n1");
   ASSERT_TRUE(append("n2", session, "abc"));
   EXPECT_TRUE(
@@ -71,28 +73,29 @@ TEST_F(ClusterUploads, CancelThroughAnotherMemberRemovesTheBytes) {
   EXPECT_EQ(fixture["n1"].staged_files(), 0U);
 }
 
-TEST_F(ClusterUploads, ASessionBelongsToOneUserAndRepositoryEverywhere) {
+TEST_F(ClusterUploads, SessionIsBoundToUserAndRepositoryOnEveryNode) {
   const auto session = begin("n1");
   fixture["n2"].rights->creators.insert("dave");
   EXPECT_TRUE(fails_with(status("n2", session, "dave"), ErrorCode::not_found, Subject::upload));
   EXPECT_TRUE(fails_with(status("n2", session, "bob"), ErrorCode::denied));
-  auto elsewhere = fixture["n2"].run(fixture["n2"].registry->upload_status(fixture["n2"].alice(), name("team/other"), session));
+  auto elsewhere =
+      fixture["n2"].run(fixture["n2"].registry->upload_status(fixture["n2"].alice(), name("team/other"), session));
   EXPECT_TRUE(fails_with(elsewhere, ErrorCode::not_found, Subject::upload));
-  // Nobody is asked about ids that the cluster did not make.
+  // A request with a forged id is not forwarded.
   const int before = fixture.asked("upload.status");
   EXPECT_TRUE(fails_with(status("n2", "n1_00-sha256-00"), ErrorCode::not_found, Subject::upload));
   EXPECT_EQ(fixture.asked("upload.status"), before);
 }
 
-// What another member has of it: cluster_takeover_test.cc.
-TEST_F(ClusterUploads, WithNoOtherCopyAnOwnerThatIsAwayIsUnavailableAndOneThatIsGoneIsNotFound) {
-  fixture.set_layout({"n1"}, 1);  // no second copy
+// takeover_test.cc covers sessions that have a replica.
+TEST_F(ClusterUploads, UnreplicatedSessionIsUnavailableUntilOwnerReturnsOrIsRemoved) {
+  fixture.set_layout({"n1"}, 1);  // Disables the second replica.
   const auto session = begin("n1");
   ASSERT_TRUE(append("n2", session, "abc"));
   fixture.stop("n1", false);
   EXPECT_TRUE(fails_with(append("n2", session, "def"), ErrorCode::unavailable, Subject::upload));
   fixture["n1"].start();
-  EXPECT_EQ(append("n2", session, "def")->received, 6U);  // hashed anew from its start (H12)
+  EXPECT_EQ(append("n2", session, "def")->received, 6U);  // The staged file is hashed again from its start (H12).
   EXPECT_TRUE(finish("n3", session, "", digest("abcdef")));
   fixture.set_layout({"n1", "n2", "n3"}, 2);
   const auto other = begin("n1");
@@ -103,8 +106,8 @@ TEST_F(ClusterUploads, WithNoOtherCopyAnOwnerThatIsAwayIsUnavailableAndOneThatIs
   EXPECT_TRUE(fails_with(status("n2", other), ErrorCode::not_found, Subject::upload));
 }
 
-// The owner stops at any moment of a transfer; the client goes on where the owner says it stands, and ends up whole.
-TEST_F(ClusterUploads, AClientResumesAfterItsOwnersLink) {
+// The link to the owner is cut at many points of a transfer. The client resumes at the reported offset and succeeds.
+TEST_F(ClusterUploads, ClientResumesAfterPartitionFromOwner) {
   const std::string text(1'000'000, 't');
   int broken = 0;
   for (int step = 0; step < 30; ++step) {
@@ -114,7 +117,8 @@ TEST_F(ClusterUploads, AClientResumesAfterItsOwnersLink) {
     io::TaskScope scope(fixture["n2"].executor);
     auto send = [this](std::string id, io::ByteSource& body,
                        std::optional<Result<UploadStatus>>& out) -> io::Task<void> {
-      out.emplace(co_await fixture["n2"].registry->append_upload(fixture["n2"].alice(), repository, id, std::nullopt, body));
+      out.emplace(
+          co_await fixture["n2"].registry->append_upload(fixture["n2"].alice(), repository, id, std::nullopt, body));
     };
     scope.spawn("send", send(session, source, sent));
     fixture.shared.world.run_for(std::chrono::microseconds(700) * step);
@@ -127,38 +131,36 @@ TEST_F(ClusterUploads, AClientResumesAfterItsOwnersLink) {
       const auto code = sent->error().code;
       EXPECT_TRUE(code == ErrorCode::unavailable || code == ErrorCode::ambiguous) << describe(sent->error());
     }
-    const auto stands = status("n2", session);
-    ASSERT_TRUE(stands) << describe(stands.error());
-    const std::string rest = text.substr(stands->received) + std::to_string(step);
+    const auto progress = status("n2", session);
+    ASSERT_TRUE(progress) << describe(progress.error());
+    const std::string rest = text.substr(progress->received) + std::to_string(step);
     EXPECT_TRUE(finish("n3", session, rest, digest(text + std::to_string(step)))) << step;
   }
   EXPECT_GT(broken, 5);
 }
 
-// The client's own body breaks: what came stays with the owner.
-TEST_F(ClusterUploads, ABodyThatBreaksOffLeavesWhatCame) {
+TEST_F(ClusterUploads, InterruptedForwardedBodyKeepsItsBytes) {
   const auto session = begin("n1");
   node::testing::SlowSource source("abc", std::chrono::seconds(1), true);
-  auto sent =
-      fixture["n2"].run(fixture["n2"].registry->append_upload(fixture["n2"].alice(), repository, session, std::nullopt, source));
+  auto sent = fixture["n2"].run(
+      fixture["n2"].registry->append_upload(fixture["n2"].alice(), repository, session, std::nullopt, source));
   EXPECT_TRUE(fails_with(sent, ErrorCode::disconnected));
   EXPECT_EQ(status("n3", session)->received, 3U);
 }
 
-// A slow client is no reason to give the owner up; a silent owner is.
-TEST_F(ClusterUploads, ASlowClientIsWaitedForAndASilentOwnerIsNot) {
-  fixture.set_layout({"n1"}, 1);  // no second copy
+TEST_F(ClusterUploads, ForwardingWaitsForSlowClientButNotForStalledOwner) {
+  fixture.set_layout({"n1"}, 1);  // Disables the second replica.
   const auto session = begin("n1");
   node::testing::SlowSource slow("abc", std::chrono::seconds(25), false);
-  auto sent =
-      fixture["n2"].run(fixture["n2"].registry->append_upload(fixture["n2"].alice(), repository, session, std::nullopt, slow));
+  auto sent = fixture["n2"].run(
+      fixture["n2"].registry->append_upload(fixture["n2"].alice(), repository, session, std::nullopt, slow));
   EXPECT_EQ(sent->received, 3U);
   fixture["n1"].executor.pause(std::chrono::hours(1));
   EXPECT_TRUE(fails_with(append("n2", session, "def"), ErrorCode::unavailable));
   EXPECT_TRUE(fails_with(status("n2", session), ErrorCode::unavailable));
 }
 
-TEST_F(ClusterUploads, StagedFilesThatAreWrittenForPeersDoNotExpire) {
+TEST_F(ClusterUploads, FilesBeingWrittenForPeersDoNotExpire) {
   std::optional<Result<io::PeerResponse>> answer;
   io::TaskScope scope(fixture["n1"].executor);
   auto put = [this](std::optional<Result<io::PeerResponse>>& out) -> io::Task<void> {

@@ -1,22 +1,22 @@
-// Throughput charts: inline SVG of what was sent and received, step by step, the newest step at the right.
-// Texts are HTML beside the picture, which is stretched to the width that there is.
+// Throughput charts as inline SVG, with one sample per time step and the newest on the right.
+// Labels are HTML elements, because the SVG is stretched to the available width.
 import {rateText} from './meaning.js';
 
 const svgNamespace = 'http://www.w3.org/2000/svg';
 const width = 600;
 const height = 100;
-const leastTop = 1e6; // bytes per second at the upper edge: a page's own questions are no mountain
+const minTop = 1e6; // Bytes per second. Keeps the page's own polling from looking like a peak.
 
-// The next of 1, 2, 5, 10, ... at or above the largest value.
+// Returns the top of the y axis, which is the largest value rounded up to 1, 2 or 5 times a power of ten.
 export function topOf(series) {
-  let most = leastTop;
+  let most = minTop;
   for (const values of series) for (const value of values) if (value !== null && value > most) most = value;
   const magnitude = 10 ** Math.floor(Math.log10(most));
   for (const factor of [1, 2, 5, 10]) if (factor * magnitude >= most) return factor * magnitude;
   return most;
 }
 
-// The mean of the newest two steps that are known; null if there is none.
+// Returns the mean of the known values among the last two samples, or null if there are none.
 export function newest(values) {
   const known = values.slice(-2).filter((value) => value !== null);
   return known.length ? known.reduce((sum, value) => sum + value, 0) / known.length : null;
@@ -28,7 +28,7 @@ function shape(name, attributes) {
   return element;
 }
 
-// Runs of known steps as [[x, y], ...]; what is unknown leaves a gap.
+// Returns each run of known samples as [[x, y], ...]. Unknown samples leave gaps.
 function runs(values, steps, top) {
   const step = width / steps;
   const out = [];
@@ -64,7 +64,7 @@ function element(name, className, text) {
   return made;
 }
 
-// A figure that update() fills: {name, sent, received, steps, top, minutes}.
+// Creates a chart. Its update() takes {name, sent, received, steps, top, minutes}.
 export function makeChart(className) {
   const figure = element('figure', className);
   const caption = element('figcaption');
@@ -88,7 +88,7 @@ export function makeChart(className) {
       now.textContent = `sent ${rateText(sent)}, received ${rateText(received)}`;
       upper.textContent = rateText(chart.top);
       oldest.textContent = `${chart.minutes} min ago`;
-      const label = `Throughput of ${chart.name}: ${now.textContent}; upper edge ${upper.textContent}`;
+      const label = `Throughput of ${chart.name}: ${now.textContent}; axis maximum ${upper.textContent}`;
       svg.setAttribute('aria-label', label);
       const grid = [0.25, 0.5, 0.75].map((part) =>
         shape('line', {class: 'grid', x1: 0, x2: width, y1: part * height, y2: part * height}));

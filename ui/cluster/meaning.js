@@ -1,5 +1,5 @@
-// What an answer of /v2/_hansa/cluster means, in words. Tolerant: what is missing is unknown. Touches no page.
-export const steps = 120; // that a chart is wide
+// Derives display text and chart data from a /v2/_hansa/cluster response. Tolerates missing fields and uses no DOM.
+export const steps = 120; // Samples per chart.
 
 export const list = (value) => (Array.isArray(value) ? value : []);
 export const count = (value) => (Number.isFinite(value) ? value : 0);
@@ -26,21 +26,21 @@ export function durationText(seconds) {
   return `${(seconds / 3600).toFixed(1)} h`;
 }
 
-// A single node has no metadata store beside it, and no mark: what it has is all there is.
+// A single node has no external metadata store and no replication watermark.
 export const isSingle = (status) => status.members.length === 1 && Object.keys(status.metadata ?? {}).length === 0;
 
 export function contentOf(member, single) {
   if (single) return {kind: 'good', text: 'complete', detail: ''};
-  const owed = count(member.repair?.owed);
-  const missing = owed > 0 ? `${counted(owed, 'blob', 'blobs')} missing` : '';
-  if (!member.in_layout) return {kind: 'quiet', text: 'none', detail: 'not in the layout'};
-  if (!member.holds) return {kind: 'warn', text: 'unknown', detail: 'no mark yet'};
-  if (!member.holds.full) return {kind: 'warn', text: 'filling', detail: missing};
-  const lacks = count(member.holds.left_out);
+  const pending = count(member.repair?.pending);
+  const missing = pending > 0 ? `${counted(pending, 'blob', 'blobs')} missing` : '';
+  if (!member.in_layout) return {kind: 'quiet', text: 'none', detail: 'stores no replicas'};
+  if (!member.watermark) return {kind: 'warn', text: 'unknown', detail: 'no replication progress reported yet'};
+  if (!member.watermark.full) return {kind: 'warn', text: 'backfilling', detail: missing};
+  const lacks = count(member.watermark.exceptions);
   const text = `lacks ${counted(lacks, 'blob', 'blobs')}`;
-  if (lacks > 0) return {kind: 'bad', text, detail: 'nobody could give them'};
-  // It had everything; what was pushed since is on its way.
-  if (owed > 0) return {kind: 'good', text: 'catching up', detail: missing};
+  if (lacks > 0) return {kind: 'bad', text, detail: 'no member could supply them'};
+  // The member has finished its backfill and is fetching recent pushes.
+  if (pending > 0) return {kind: 'good', text: 'catching up', detail: missing};
   return {kind: 'good', text: 'complete', detail: ''};
 }
 
@@ -52,7 +52,7 @@ export function ratesOf(status) {
   return found;
 }
 
-// Step by step over all members; unknown where nobody is known. The newest steps lie at the ends.
+// Sums series that are aligned at their newest sample. A sum is null if all its samples are unknown.
 export function sumOf(series) {
   const length = Math.max(0, ...series.map((values) => values.length));
   return Array.from({length}, (_, i) => {
@@ -61,7 +61,7 @@ export function sumOf(series) {
   });
 }
 
-// Only what a browser may follow; an address is a member's own word.
+// Returns the URL of a member's page, or null. Members report their own URLs, so only HTTP and HTTPS are accepted.
 export function pageOf(member) {
   try {
     const url = new URL('/cluster', member.url);
@@ -74,10 +74,10 @@ export function pageOf(member) {
 export function repairText(member, single) {
   const repair = member.repair;
   const content = contentOf(member, single);
-  if (!repair || count(repair.owed) === 0) return [content.text, content.detail].filter(Boolean).join(': ');
-  let text = `${counted(repair.owed, 'blob', 'blobs')} missing`;
-  if (count(repair.owed_bytes) > 0) text += ` (${sizeText(repair.owed_bytes)})`;
-  if (count(repair.fetched_bytes) > 0) text += `, ${sizeText(repair.fetched_bytes)} fetched since its start`;
+  if (!repair || count(repair.pending) === 0) return [content.text, content.detail].filter(Boolean).join(': ');
+  let text = `${counted(repair.pending, 'blob', 'blobs')} missing`;
+  if (count(repair.pending_bytes) > 0) text += ` (${sizeText(repair.pending_bytes)})`;
+  if (count(repair.fetched_bytes) > 0) text += `, ${sizeText(repair.fetched_bytes)} fetched since startup`;
   const left = repair.seconds_left;
   return text + (Number.isFinite(left) ? `, about ${durationText(left)} left` : ', time left unknown');
 }

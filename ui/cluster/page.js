@@ -1,75 +1,76 @@
-// The cluster page: asks this node for /v2/_hansa/cluster, has it shown, and says when what is shown is old.
+// Entry point of the cluster page. Polls /v2/_hansa/cluster, renders the response and flags stale data.
 import {durationText} from './meaning.js';
 import {byId, setText, show} from './sections.js';
 
-// A relative address would carry a password of the page's own, which fetch refuses.
+// A relative URL would inherit credentials from the page's URL, and fetch() rejects URLs with credentials.
 const source = location.origin + '/v2/_hansa/cluster';
-const interval = 2000; // milliseconds between two questions
-const refusedInterval = 30000; // the same, while they are refused: each costs the node the check of a password
-const patience = 5000; // milliseconds for an answer
+const interval = 2000; // Milliseconds between polls.
+const refusedInterval = 30000; // Used after a 401 or 403, because each poll costs the node a password check.
+const requestTimeout = 5000; // Milliseconds.
 
-let shownAt = null; // when what is shown was told; null: never
-let trouble = null; // {what, login}
+let shownAt = null; // Time of the last successful poll, or null.
+let failure = null; // {message, login} if the last poll failed.
 
 const clockText = (time) => new Date(time).toLocaleTimeString();
 
 function showConnection() {
   const banner = byId('connection');
-  const state = trouble ? (trouble.login ? 'login' : 'stale') : shownAt ? 'live' : 'connecting';
+  const state = failure ? (failure.login ? 'login' : 'stale') : shownAt ? 'live' : 'connecting';
   document.body.dataset.state = state;
-  banner.hidden = trouble === null;
-  if (trouble) {
-    setText(banner.querySelector('strong'), trouble.what);
-    const old = shownAt ? `What stands below is old: it is of ${clockText(shownAt)}.` : 'Nothing is known yet.';
+  banner.hidden = failure === null;
+  if (failure) {
+    setText(banner.querySelector('strong'), failure.message);
+    const old = shownAt ? `The data below is from ${clockText(shownAt)}.` : 'No data yet.';
     setText(banner.querySelector('span'), old);
-    banner.querySelector('a').hidden = !trouble.login;
+    banner.querySelector('a').hidden = !failure.login;
   }
   const seconds = shownAt ? Math.round((Date.now() - shownAt) / 1000) : 0;
   const age = seconds < 1 ? 'just now' : `${durationText(seconds)} ago`;
-  setText(byId('age'), shownAt ? `${trouble ? 'old: ' : 'live, '}updated ${age}` : trouble ? 'no data' : 'connecting');
+  const placeholder = failure ? 'no data' : 'connecting';
+  setText(byId('age'), shownAt ? `${failure ? 'stale, ' : 'live, '}updated ${age}` : placeholder);
 }
 
-function fail(what, login = false) {
-  trouble = {what, login};
+function fail(message, login = false) {
+  failure = {message, login};
 }
 
-// The header keeps the browser from asking for a password every two seconds: the page says so itself, and opening it
-// anew asks.
-async function ask() {
-  let answer;
+// The X-ZOT-API-CLIENT header keeps the browser from prompting for a password on every poll. The page shows a login
+// link instead, which reloads it and triggers the prompt.
+async function poll() {
+  let response;
   let status;
   try {
-    answer = await fetch(source, {
-      cache: 'no-store', credentials: 'same-origin', signal: AbortSignal.timeout(patience),
+    response = await fetch(source, {
+      cache: 'no-store', credentials: 'same-origin', signal: AbortSignal.timeout(requestTimeout),
       headers: {'Accept': 'application/json', 'X-ZOT-API-CLIENT': 'zot-ui'},
     });
-    if (answer.ok) status = await answer.json();
+    if (response.ok) status = await response.json();
   } catch {
     return fail('This node does not answer.');
   }
-  if (answer.status === 401) return fail('You must log in to see the cluster.', true);
-  if (answer.status === 403) return fail('You have no right to see the cluster.', true);
-  if (!answer.ok) return fail(`This node answers with status ${answer.status}.`);
+  if (response.status === 401) return fail('You must log in to see the cluster.', true);
+  if (response.status === 403) return fail('You do not have permission to see the cluster.', true);
+  if (!response.ok) return fail(`This node responded with status ${response.status}.`);
   try {
     show(status);
   } catch (error) {
     console.error(error);
-    return fail('This page does not understand what the node says; load it anew.');
+    return fail('This page does not understand the response of the node. Reload the page.');
   }
   shownAt = Date.now();
-  trouble = null;
+  failure = null;
 }
 
 async function run() {
   while (true) {
-    if (!document.hidden) await ask();
+    if (!document.hidden) await poll();
     showConnection();
-    await new Promise((resolve) => setTimeout(resolve, trouble?.login ? refusedInterval : interval));
+    await new Promise((resolve) => setTimeout(resolve, failure?.login ? refusedInterval : interval));
   }
 }
 
 document.addEventListener('visibilitychange', () => {
-  if (!document.hidden) ask().then(showConnection);
+  if (!document.hidden) poll().then(showConnection);
 });
 setInterval(showConnection, 1000);
 run();

@@ -1,12 +1,12 @@
-// The sections of the cluster page, filled from one answer. All texts come from elsewhere and go into the page by
-// textContent only.
+// Renders the sections of the cluster page from one status response. The response is untrusted, so its strings reach
+// the DOM only through textContent.
 import {makeChart, newest, topOf} from './chart.js';
 import {
   contentOf, count, counted, isSingle, list, numberText, pageOf, ratesOf, rateText, repairText, sizeText, steps, sumOf,
 } from './meaning.js';
 
 const fullDisk = 0.9;
-const crowdedDisk = 0.8;
+const nearlyFullDisk = 0.8;
 
 export const byId = (id) => document.getElementById(id);
 
@@ -21,19 +21,19 @@ function make(name, className, text) {
   return element;
 }
 
-// One child of `parent` for each item, kept under the item's key, so that what is open stays open.
+// Keeps one child of `parent` per item. Children are reused by key, so that expanded details stay open.
 function keyed(parent, items, keyOf, create, update) {
-  parent.kept ??= new Map();
+  parent.byKey ??= new Map();
   const seen = new Set(items.map(keyOf));
-  for (const [key, child] of parent.kept) {
+  for (const [key, child] of parent.byKey) {
     if (seen.has(key)) continue;
     child.element.remove();
-    parent.kept.delete(key);
+    parent.byKey.delete(key);
   }
   items.forEach((item, i) => {
     const key = keyOf(item);
-    if (!parent.kept.has(key)) parent.kept.set(key, create(item));
-    const child = parent.kept.get(key);
+    if (!parent.byKey.has(key)) parent.byKey.set(key, create(item));
+    const child = parent.byKey.get(key);
     if (parent.children[i] !== child.element) parent.insertBefore(child.element, parent.children[i] ?? null);
     update(child, item);
   });
@@ -44,14 +44,14 @@ function showAlarms(status) {
   const drift = list(status.drift);
   byId('alarms').hidden = degraded.length === 0 && drift.length === 0;
   const sentence = () => ({element: make('li')});
-  const say = (child, text) => setText(child.element, text);
-  keyed(byId('degraded'), degraded, (text) => text, sentence, say);
+  const update = (child, text) => setText(child.element, text);
+  keyed(byId('degraded'), degraded, (text) => text, sentence, update);
   byId('drift').hidden = drift.length === 0;
   const rules = drift.map((one) => {
     const groups = list(one.groups).map((group) => list(group).join(', '));
     return `${one.rule}: ${groups.join('  |  ')}`;
   });
-  keyed(byId('drift').querySelector('ul'), rules, (text) => text, sentence, say);
+  keyed(byId('drift').querySelector('ul'), rules, (text) => text, sentence, update);
 }
 
 function tile(id, text, detail, kind) {
@@ -70,17 +70,17 @@ function showTiles(status, rates) {
   tile('tile-members', single ? 'single node' : `${alive} of ${all} alive`, draining ? `${draining} draining` : '',
     alive === all ? 'good' : 'bad');
   const contents = status.members.map((member) => contentOf(member, single));
-  const owed = status.members.reduce((sum, member) => sum + count(member.repair?.owed), 0);
+  const pending = status.members.reduce((sum, member) => sum + count(member.repair?.pending), 0);
   const worst = ['bad', 'warn'].find((kind) => contents.some((content) => content.kind === kind)) ?? 'good';
-  const copies = counted(count(status.layout?.write_copies), 'copy', 'copies');
+  const copies = counted(count(status.layout?.write_copies), 'replica', 'replicas');
   const complete = worst === 'good' ? 'complete' : 'incomplete';
-  const text = owed > 0 ? `${counted(owed, 'blob', 'blobs')} missing` : complete;
-  tile('tile-content', text, `a push waits for ${copies}`, worst);
+  const text = pending > 0 ? `${counted(pending, 'blob', 'blobs')} missing` : complete;
+  tile('tile-content', text, `each push is written to at least ${copies}`, worst);
   const series = [...rates.values()];
   for (const way of ['sent', 'received']) {
     const sums = sumOf(series.map((one) => one[way]));
     const peak = Math.max(0, ...sums.filter((value) => value !== null));
-    tile(`tile-${way}`, sums.length ? rateText(newest(sums)) : 'not yet known', `at most ${rateText(peak)}`, '');
+    tile(`tile-${way}`, sums.length ? rateText(newest(sums)) : 'not yet known', `peak ${rateText(peak)}`, '');
   }
   const metadata = status.metadata ?? {};
   const detail = metadata.version ? `etcd ${metadata.version}` : '';
@@ -111,30 +111,30 @@ function createRow(member) {
   const bar = make('div', 'bar');
   const used = make('div');
   bar.append(used);
-  bar.setAttribute('aria-hidden', 'true'); // the text beside it says the same
+  bar.setAttribute('aria-hidden', 'true'); // The adjacent text has the same information.
   cells.disk.cell.insertBefore(bar, cells.disk.below);
   return {element: row, link, self, url, cells, bar, used};
 }
 
-function fill(cell, text, below = '', kind = '') {
+function setCell(cell, text, below = '', kind = '') {
   setText(cell.main, text);
   setText(cell.below, below);
   cell.main.className = `main ${kind}`;
 }
 
-function fillDisk(row, member) {
+function updateDisk(row, member) {
   const total = count(member.disk_total);
   const free = count(member.disk_available);
   row.bar.hidden = !member.alive || total === 0;
-  if (row.bar.hidden) return fill(row.cells.disk, '–');
+  if (row.bar.hidden) return setCell(row.cells.disk, '–');
   const part = 1 - free / total;
   row.used.style.width = `${(part * 100).toFixed(1)}%`;
-  const kind = part >= fullDisk ? 'bad' : part >= crowdedDisk ? 'warn' : '';
+  const kind = part >= fullDisk ? 'bad' : part >= nearlyFullDisk ? 'warn' : '';
   row.used.className = kind;
-  fill(row.cells.disk, `${Math.round(part * 100)} % used`, `${sizeText(free)} free of ${sizeText(total)}`, kind);
+  setCell(row.cells.disk, `${Math.round(part * 100)} % used`, `${sizeText(free)} free of ${sizeText(total)}`, kind);
 }
 
-function fillRow(row, member, status, rates) {
+function updateRow(row, member, status, rates) {
   const single = isSingle(status);
   const page = pageOf(member);
   setText(row.link, String(member.id));
@@ -142,9 +142,10 @@ function fillRow(row, member, status, rates) {
   else row.link.removeAttribute('href');
   row.self.hidden = member.id !== status.self;
   setText(row.url, String(member.url ?? ''));
-  const below = [member.role, member.in_layout ? '' : 'not in the layout'].filter(Boolean).join(', ');
+  const role = member.role === 'store' ? 'storage member' : member.role;
+  const below = [role, member.in_layout ? '' : 'stores no replicas'].filter(Boolean).join(', ');
   const state = member.state === 'active' ? '' : `, ${member.state}`;
-  fill(row.cells.state, (member.alive ? 'alive' : 'dead') + state, below,
+  setCell(row.cells.state, (member.alive ? 'alive' : 'dead') + state, below,
     `dotted ${!member.alive ? 'bad' : state ? 'warn' : 'good'}`);
   row.element.classList.toggle('dead', !member.alive);
   if (member.alive) {
@@ -152,21 +153,21 @@ function fillRow(row, member, status, rates) {
     const load = own ? `↑ ${rateText(newest(own.sent))}  ↓ ${rateText(newest(own.received))}` : '–';
     const open = [counted(count(member.uploads), 'upload', 'uploads') + ' open'];
     if (count(member.requests) > 0) open.unshift(counted(member.requests, 'request', 'requests'));
-    fill(row.cells.load, load, open.join(', '));
-    // What a quiet member said last may be long ago, and then it is less behind than that.
+    setCell(row.cells.load, load, open.join(', '));
+    // An idle member's last report may be old, so its real lag may be smaller.
     const known = count(member.lag) === 0 || member.id === status.self;
-    fill(row.cells.behind, count(member.lag) === 0 ? 'no' : counted(member.lag, 'revision', 'revisions'),
-      known ? '' : 'as it last said');
+    setCell(row.cells.behind, count(member.lag) === 0 ? 'none' : counted(member.lag, 'revision', 'revisions'),
+      known ? '' : 'as last reported');
   } else {
-    fill(row.cells.load, '–');
-    fill(row.cells.behind, '–');
+    setCell(row.cells.load, '–');
+    setCell(row.cells.behind, '–');
   }
-  fillDisk(row, member);
+  updateDisk(row, member);
   const content = contentOf(member, single);
-  fill(row.cells.content, content.text, content.detail, content.kind);
-  fill(row.cells.stop, member.may_stop ? 'yes' : 'no', member.may_stop ? '' : String(member.may_stop_reason ?? ''),
+  setCell(row.cells.content, content.text, content.detail, content.kind);
+  setCell(row.cells.stop, member.may_stop ? 'yes' : 'no', member.may_stop ? '' : String(member.may_stop_reason ?? ''),
     member.may_stop ? 'good' : '');
-  fill(row.cells.version, String(member.version ?? ''));
+  setCell(row.cells.version, String(member.version ?? ''));
 }
 
 function showCharts(status, rates) {
@@ -186,7 +187,7 @@ function showCharts(status, rates) {
   }, (child, chart) => child.update({top, ...chart, steps, minutes}));
 }
 
-function createLack() {
+function createReplicationItem() {
   const element = make('li');
   const name = make('strong');
   const text = make('span');
@@ -200,17 +201,17 @@ function createLack() {
   return {element, name, text, progress, details, summary, digests};
 }
 
-function fillLack(child, member, single) {
+function updateReplicationItem(child, member, single) {
   setText(child.name, String(member.id));
   setText(child.text, repairText(member, single));
   child.element.className = contentOf(member, single).kind;
-  const owed = count(member.repair?.owed_bytes);
+  const pending = count(member.repair?.pending_bytes);
   const fetched = count(member.repair?.fetched_bytes);
-  child.progress.hidden = owed === 0;
-  child.progress.value = owed === 0 ? 0 : fetched / (fetched + owed);
-  child.progress.setAttribute('aria-label', `fetched by ${member.id}, of that and what is missing`);
-  const digests = list(member.holds?.left_out_digests).map(String);
-  const all = Math.max(count(member.holds?.left_out), digests.length);
+  child.progress.hidden = pending === 0;
+  child.progress.value = pending === 0 ? 0 : fetched / (fetched + pending);
+  child.progress.setAttribute('aria-label', `Replication progress of ${member.id}`);
+  const digests = list(member.watermark?.exception_digests).map(String);
+  const all = Math.max(count(member.watermark?.exceptions), digests.length);
   child.details.hidden = all === 0;
   const first = `the first ${digests.length} of ${all} digests`;
   setText(child.summary, all > digests.length ? first : counted(all, 'digest', 'digests'));
@@ -221,14 +222,14 @@ function showFacts(status) {
   const metadata = status.metadata ?? {};
   const inLayout = counted(list(status.layout?.members).length, 'member', 'members');
   const facts = [['Revision', numberText(status.revision)],
-    ['Layout', `number ${count(status.layout?.number)}, of ${inLayout}`]];
+    ['Replica placement', `${inLayout} (layout ${count(status.layout?.number)})`]];
   if (isSingle(status)) {
-    facts.unshift(['Store', 'this node’s own database']);
+    facts.unshift(['Stored in', 'this node’s own database']);
   } else {
     const reachable = `etcd ${metadata.version}, reachable`;
-    facts.unshift(['Store', metadata.reachable ? reachable : 'not reachable from this node']);
+    facts.unshift(['Stored in', metadata.reachable ? reachable : 'etcd, not reachable from this node']);
     const [loaded, at, of] = [metadata.loaded_keys, metadata.applied, metadata.target].map(numberText);
-    facts.push(['This view', metadata.loading ? `loading, ${loaded} records so far` : `at ${at} of ${of}`]);
+    facts.push(['Local copy', metadata.loading ? `loading, ${loaded} records so far` : `revision ${at} of ${of}`]);
     facts.push(['Size', sizeText(count(metadata.db_size)) + (metadata.out_of_space ? ', nearly full' : '')]);
     if (metadata.alarm) facts.push(['Alarm', String(metadata.alarm)]);
   }
@@ -265,9 +266,9 @@ export function show(status) {
   showAlarms(status);
   showTiles(status, rates);
   keyed(byId('members').tBodies[0], status.members, (member) => member.id, createRow,
-    (row, member) => fillRow(row, member, status, rates));
+    (row, member) => updateRow(row, member, status, rates));
   showCharts(status, rates);
-  keyed(byId('lacks'), status.members, (member) => member.id, createLack,
-    (child, member) => fillLack(child, member, single));
+  keyed(byId('lacks'), status.members, (member) => member.id, createReplicationItem,
+    (child, member) => updateReplicationItem(child, member, single));
   showFacts(status);
 }

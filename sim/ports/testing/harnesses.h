@@ -1,4 +1,4 @@
-// The two worlds that a contract suite runs on: the real ports and the simulated ones. For tests only.
+// Harnesses that let a contract suite run against the real ports and against the simulated ones.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -68,7 +68,7 @@ class SimHarness {
   io::Clock& clock() { return clock_; }
   io::Random& random() { return random_; }
   io::Disk& disk() { return disk_; }
-  std::string directory() const { return "/contract/folder"; }
+  std::string directory() const { return "/contract/directory"; }
 
  private:
   World world_{{.seed = 11, .order = Order::between_executors}};

@@ -14,8 +14,8 @@ Result<oci::Digest> digest_of(const Call& call) {
   return oci::Digest::parse(call.parameter);
 }
 
-// Who pushes chooses the media type, text/html as well: a browser that opens a blob must not run it as a page of this
-// registry, with the rights of whoever is logged in.
+// The pushing client chooses the media type, which may be text/html. The security headers stop a browser from running a
+// blob as a page of this registry with the logged-in user's permissions.
 http::Response blob_response(const registry::BlobHead& head) {
   http::Response response;
   response.headers.add("Content-Type", head.media_type);
@@ -35,9 +35,9 @@ std::string content_range(const http::ByteRange& range, std::uint64_t size) {
 http::FileBody file_body(const std::shared_ptr<blob::BlobReader>& reader, std::uint64_t offset, std::uint64_t length) {
   http::FileBody body{
       .descriptor = reader->descriptor(), .offset = offset, .length = length, .keep = reader, .prepare = {}};
-  constexpr std::uint64_t soon = 64 * KiB;
-  if (reader->is_partial()) body.first_piece = soon;
-  // What this process checked lately goes out without asking again.
+  constexpr std::uint64_t first_piece_bytes = 64 * KiB;
+  if (reader->is_partial()) body.first_piece = first_piece_bytes;
+  // Recently verified ranges need no further check.
   if (!reader->is_verified(offset, length)) {
     body.prepare = [reader](std::uint64_t at, std::uint64_t count) { return reader->verify(at, count); };
   }
@@ -51,14 +51,14 @@ http::Body body_of(const std::shared_ptr<blob::BlobReader>& reader, std::uint64_
                           .length = length};
 }
 
-// If-Range holds an entity tag or a date; only our own strong tag means "still the same".
+// If-Range contains an entity tag or a date. Only this blob's strong entity tag satisfies it.
 bool range_applies(const http::Headers& headers, const oci::Digest& digest) {
   const auto condition = headers.get("If-Range");
   return !condition || http::trimmed(*condition) == entity_tag(digest.text());
 }
 
-// A field in bytes that cannot be read is answered 416 as an unsatisfiable one, which RFC 9110 leaves open and the
-// conformance program asks for ("bytes=500-0").
+// Treats a malformed byte range such as "bytes=500-0" as unsatisfiable (416). RFC 9110 allows that, and the OCI
+// conformance suite requires it.
 http::Ranges ranges_of(const http::Headers& headers, const registry::BlobHead& head) {
   const auto field = headers.get("Range");
   if (!field || !range_applies(headers, head.digest)) return {};
@@ -69,7 +69,8 @@ http::Ranges ranges_of(const http::Headers& headers, const registry::BlobHead& h
   return ranges;
 }
 
-// multipart/byteranges (RFC 9110, 14.6). No blob holds the boundary but by chance: it is part of the blob's own hash.
+// Builds a multipart/byteranges response (RFC 9110, 14.6). The boundary is part of the blob's own hash, so the blob can
+// contain it only by chance.
 http::Response multipart(http::Response response, const registry::BlobContent& content,
                          const std::vector<http::ByteRange>& list) {
   const std::string boundary = content.head.digest.hex().substr(0, 40);
@@ -113,18 +114,18 @@ http::Response ranged(http::Response response, const registry::BlobContent& cont
   return response;
 }
 
-// What the registry needs to know to choose who sends; the size is not known yet.
+// Collects what the registry needs to decide whether to redirect. The blob's size is not known yet.
 registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   registry::BlobPull pull;
   pull.may_redirect = true;
-  // A proxy may end TLS before this node. Whoever makes the field up only keeps redirects away from itself.
+  // A proxy may terminate TLS. A client that forges the header only prevents its own redirects.
   const auto scheme = call.request.headers.get("X-Forwarded-Proto");
   pull.secure = call.request.connection.tls ||
                 (scheme && http::same_name(http::trimmed(scheme->substr(0, scheme->find(','))), "https"));
   pull.client = call.request.connection.client;
   pull.ticket = call.ticket;
   if (none_match_hits(call.request.headers, digest)) {
-    pull.length = 0;  // the answer has no body: no byte is checked for it, and nobody is sent anywhere
+    pull.length = 0;  // A 304 response has no body, so it needs no verification and no redirect.
     return pull;
   }
   if (const auto field = call.request.headers.get("Range")) {
@@ -135,7 +136,8 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   return pull;
 }
 
-// 307 keeps the method; nobody may keep the answer, for its ticket ends and the next request may go elsewhere.
+// Status 307 preserves the method. The response must not be cached, because the ticket expires and the next request may
+// go to another member.
 http::Response redirect(const Call& call, const registry::BlobRedirect& to, const oci::Digest& digest) {
   http::Response response;
   response.status = 307;
@@ -147,7 +149,7 @@ http::Response redirect(const Call& call, const registry::BlobRedirect& to, cons
 
 }  // namespace
 
-Answer get_blob(Call& call) {
+ResponseTask get_blob(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
   HANSA_CO_TRY(const auto content,
                co_await call.services.registry.get_blob(call.access, call.repository, digest, pull_of(call, digest)));
@@ -161,9 +163,9 @@ Answer get_blob(Call& call) {
   }
   const http::Ranges ranges = ranges_of(headers, content.head);
   if (ranges.outcome == http::RangeOutcome::too_many) {
-    co_return make_error(ErrorCode::invalid, Subject::request,
-                         "the Range field asks for more than " + std::to_string(http::max_ranges) +
-                             " pieces; ask for fewer, larger ones");
+    co_return make_error(
+        ErrorCode::invalid, Subject::request,
+        "the Range header has more than " + std::to_string(http::max_ranges) + " ranges; request fewer, larger ranges");
   }
   if (ranges.outcome == http::RangeOutcome::unsatisfiable) {
     response.status = 416;
@@ -180,7 +182,7 @@ Answer get_blob(Call& call) {
   co_return response;
 }
 
-Answer head_blob(Call& call) {
+ResponseTask head_blob(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
   HANSA_CO_TRY(const auto head, co_await call.services.registry.head_blob(call.access, call.repository, digest));
   auto response = blob_response(head);
@@ -193,7 +195,7 @@ Answer head_blob(Call& call) {
   co_return response;
 }
 
-Answer delete_blob(Call& call) {
+ResponseTask delete_blob(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
   HANSA_CO_CHECK(co_await call.services.registry.delete_blob(call.access, call.repository, digest));
   http::Response response;

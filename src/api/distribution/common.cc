@@ -84,7 +84,7 @@ Result<std::optional<std::size_t>> page_limit(const http::Query& query) {
   if (values.empty()) return std::nullopt;
   const auto number = values.size() == 1 ? http::parse_decimal(values.front()) : std::nullopt;
   if (!number) {
-    return make_error(ErrorCode::invalid, Subject::request, "n must be given once, as a whole number from 0");
+    return make_error(ErrorCode::invalid, Subject::request, "n must be a single non-negative integer");
   }
   return static_cast<std::size_t>(*number);
 }
@@ -108,7 +108,7 @@ void add_next_link(http::Response& response, std::string_view path, std::size_t 
 
 void mark_stale(http::Response& response, bool stale, metrics::ServerMetrics& metrics) {
   if (!stale) return;
-  response.headers.add("Warning", "299 - \"the metadata store cannot be reached; this is what this node saw last\"");
+  response.headers.add("Warning", "299 - \"the metadata store cannot be reached; this response may be out of date\"");
   metrics.stale_answer();
 }
 

@@ -7,10 +7,10 @@
 
 namespace hansa::api::distribution {
 
-Answer ping(Call& call) {
+ResponseTask ping(Call& call) {
   http::Response response = json_response("");
-  // Some clients read the challenge from a successful ping, and log in from then on (anonymous reading, pushes by
-  // users). The web interface must not: the browser would ask for a password.
+  // Some clients read the challenge from a successful ping and authenticate from then on, which they need if only reads
+  // are anonymous. The web interface gets no challenge, because the browser would ask for a password.
   const auto& authenticator = call.services.authenticator;
   if (authenticator.enabled() && call.request.headers.get("X-ZOT-API-CLIENT") != "zot-ui") {
     response.headers.add("WWW-Authenticate", authenticator.challenge());
@@ -18,7 +18,7 @@ Answer ping(Call& call) {
   co_return response;
 }
 
-Answer discover_extensions(Call&) {
+ResponseTask discover_extensions(Call&) {
   co_return json_response(R"({"extensions":[]})");
 }
 
@@ -33,7 +33,7 @@ std::vector<Route> routes() {
       {get, "/v2/_catalog", Need::identity, list_repositories},
       {get, "/v2/_oci/ext/discover", Need::identity, discover_extensions},
       {get, "/v2/{name}/tags/list", Need::read, list_tags},
-      // An empty list is the answer for a repository that does not exist, too.
+      // This route returns an empty list even if the repository does not exist.
       {get, "/v2/{name}/referrers/{digest}", Need::read, list_referrers, small_body, Subject::request, true, false},
       {get, manifest, Need::read, get_manifest},
       {head, manifest, Need::read, head_manifest},

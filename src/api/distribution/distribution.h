@@ -10,7 +10,8 @@
 //   uploads     POST /v2/{name}/blobs/uploads/                     mount, from, digest, digest-algorithm
 //               GET, PATCH, PUT, DELETE /v2/{name}/blobs/uploads/{session}   PUT: digest
 //
-// Query parameters that are not known are ignored. Location and Link are always relative to the server.
+// The last column lists the query parameters. Unknown parameters are ignored. Location and Link headers are relative,
+// except in a redirect to another member.
 #pragma once
 
 #include <vector>

@@ -11,26 +11,27 @@
 namespace hansa::api::distribution {
 namespace {
 
-// Without n clients expect everything in one answer; beyond this there is a Link to the rest.
+// Without the parameter n, clients expect the whole list. Longer lists get a Link to the rest.
 constexpr std::size_t max_names = 100'000;
-// Of names. Shorter lists are gone at once; many long ones, whose clients do not read them, would take all memory.
+// Lists up to this size are sent at once. Larger ones count against a budget, because clients that do not read them
+// could exhaust memory.
 constexpr std::size_t uncounted_bytes = 64 * KiB;
-// The specification advises an answer of at most 4 MiB; a descriptor with annotations has some hundred bytes.
+// The specification recommends responses of at most 4 MiB. A descriptor with annotations has a few hundred bytes.
 constexpr std::size_t max_referrers = registry::max_page;
 
 std::string dump(const nlohmann::json& value) {
   return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-struct Wanted {
+struct ListRequest {
   std::size_t limit = max_names;
   std::string after;
 };
 
-// No name of a repository or a tag holds what JSON escapes.
+// Repository names and tags contain no characters that JSON escapes.
 void append_names(std::string& out, const std::vector<std::string>& names) {
   for (const auto& name : names) {
-    HANSA_ASSERT(name.find_first_of("\"\\") == std::string::npos, "names hold no quotes");
+    HANSA_ASSERT(name.find_first_of("\"\\") == std::string::npos, "a name must not need JSON escaping");
     if (out.back() != '[') out += ',';
     out += '"';
     out += name;
@@ -38,18 +39,19 @@ void append_names(std::string& out, const std::vector<std::string>& names) {
   }
 }
 
-// The answer that begins with `body` and lists pages until `wanted` is there or nothing more. `fetch(page)` gives the
-// next one, of which only the text is kept.
+// Appends a JSON array of names to `body` and returns the response. Calls `fetch(page)` until it has `wanted.limit`
+// names or the list ends, and keeps only the serialized text of each page.
 template <class Fetch>
-Answer names_response(const Call& call, std::string body, std::string path, Wanted wanted, Fetch fetch) {
-  constexpr std::size_t growing = 3;  // a text and its new place of twice the size
-  std::unique_ptr<BodyMemory::Part> memory;
+ResponseTask names_response(const Call& call, std::string body, std::string path, ListRequest wanted, Fetch fetch) {
+  // A string that reallocates needs its old buffer and a new one of twice the size.
+  constexpr std::size_t reallocation_factor = 3;
+  std::unique_ptr<BodyMemory::Reservation> memory;
   std::size_t count = 0;
   bool more = false;
   bool stale = false;
   body += '[';
   do {
-    if (count > 0) co_await io::yield();  // a page may come without any wait, and others have waited for it
+    if (count > 0) co_await io::yield();  // A fetch may complete without suspending, so let other requests run.
     registry::Page page{.limit = std::min(wanted.limit - count, registry::max_page), .after = wanted.after};
     HANSA_CO_TRY(const registry::NameList part, co_await fetch(std::move(page)));
     more = part.more;
@@ -57,12 +59,12 @@ Answer names_response(const Call& call, std::string body, std::string path, Want
     if (part.names.empty()) break;
     std::size_t size = body.size() + 2;
     for (const auto& name : part.names) size += name.size() + 3;
-    if (growing * size > uncounted_bytes) {
+    if (reallocation_factor * size > uncounted_bytes) {
       if (!memory) {
-        memory = std::make_unique<BodyMemory::Part>(*call.services.answers,
-                                                    http::client_network(call.request.connection.client));
+        memory = std::make_unique<BodyMemory::Reservation>(*call.services.responses,
+                                                           http::client_network(call.request.connection.client));
       }
-      HANSA_CO_CHECK(memory->grow_to(growing * size));
+      HANSA_CO_CHECK(memory->grow_to(reallocation_factor * size));
     }
     body.reserve(size);
     append_names(body, part.names);
@@ -83,8 +85,8 @@ Answer names_response(const Call& call, std::string body, std::string path, Want
 
 }  // namespace
 
-Answer list_tags(Call& call) {
-  Wanted wanted;
+ResponseTask list_tags(Call& call) {
+  ListRequest wanted;
   HANSA_CO_TRY(const auto limit, page_limit(call.request.query));
   HANSA_CO_TRY(wanted.after, page_after(call.request.query));
   wanted.limit = std::min(limit.value_or(max_names), max_names);
@@ -96,9 +98,9 @@ Answer list_tags(Call& call) {
   co_return co_await names_response(call, std::move(body), std::move(path), std::move(wanted), fetch);
 }
 
-Answer list_repositories(Call& call) {
-  Wanted wanted;
-  // Not of the specification: clients have been sending anything as n, which then means all.
+ResponseTask list_repositories(Call& call) {
+  ListRequest wanted;
+  // The catalog is not part of the specification, and clients send arbitrary values for n. An invalid n means no limit.
   const auto limit = page_limit(call.request.query);
   if (limit && *limit) wanted.limit = std::min(**limit, max_names);
   HANSA_CO_TRY(wanted.after, page_after(call.request.query));
@@ -108,7 +110,7 @@ Answer list_repositories(Call& call) {
   co_return co_await names_response(call, "{\"repositories\":", "/v2/_catalog", std::move(wanted), fetch);
 }
 
-Answer list_referrers(Call& call) {
+ResponseTask list_referrers(Call& call) {
   HANSA_CO_TRY(const oci::Digest subject, oci::Digest::parse(call.parameter));
   HANSA_CO_TRY(const auto limit, page_limit(call.request.query));
   HANSA_CO_TRY(std::string after, page_after(call.request.query));

@@ -3,13 +3,13 @@
 #include "api/api.h"
 #include "api/distribution/common.h"
 #include "api/distribution/handlers.h"
-#include "http/server/client_network.h"
 #include "http/protocol/text.h"
+#include "http/server/client_network.h"
 
 namespace hansa::api::distribution {
 namespace {
 
-// For requests on what exists: a text that no tag can have names nothing.
+// Parses the reference of a read or delete. An invalid tag cannot exist, so it is reported as not found.
 Result<oci::Reference> existing_reference(const std::string& text) {
   auto reference = oci::parse_reference(text);
   if (!reference && reference.error().subject == Subject::tag) {
@@ -30,23 +30,23 @@ http::Response manifest_response(const registry::ManifestHead& head) {
   return response;
 }
 
-// The whole body, at most oci::max_manifest_size bytes. Takes memory as the bytes come: what a client only announces
-// costs none.
-io::Task<Result<std::string>> read_manifest(http::Request& request, BodyMemory::Part& memory) {
+// Reads a body of at most oci::max_manifest_size bytes. The buffer grows as data arrives, so a large Content-Length
+// alone costs no memory.
+io::Task<Result<std::string>> read_manifest(http::Request& request, BodyMemory::Reservation& memory) {
   constexpr std::size_t step = 64 * KiB;
   std::string body;
-  const auto most = static_cast<std::size_t>(
+  const auto limit = static_cast<std::size_t>(
       std::min<std::uint64_t>(request.content_length.value_or(oci::max_manifest_size), oci::max_manifest_size));
   std::size_t size = 0;
   while (true) {
-    // One more than there may be, to see the end.
+    // Allow one extra byte, to detect the end of the body.
     if (body.size() < size + 1) {
-      const std::size_t length = std::min(std::max(2 * size, size + step), most + 1);
+      const std::size_t length = std::min(std::max(2 * size, size + step), limit + 1);
       HANSA_CO_CHECK(memory.grow_to(length));
       body.resize(length);
     }
-    const Bytes room = std::as_writable_bytes(std::span(body)).subspan(size);
-    HANSA_CO_TRY(const std::size_t count, co_await request.body->read(room));
+    const Bytes free_space = std::as_writable_bytes(std::span(body)).subspan(size);
+    HANSA_CO_TRY(const std::size_t count, co_await request.body->read(free_space));
     size += count;
     if (size > oci::max_manifest_size) {
       co_return make_error(ErrorCode::too_large, Subject::manifest,
@@ -55,11 +55,11 @@ io::Task<Result<std::string>> read_manifest(http::Request& request, BodyMemory::
     if (count == 0) break;
   }
   body.resize(size);
-  body.shrink_to_fit();  // it stays in a cache
+  body.shrink_to_fit();  // The body may stay in a cache.
   co_return body;
 }
 
-// tag=a&tag=b, and tag=a,b: a comma is in no tag. Doubles are dropped, the order stays.
+// Parses "tag=a&tag=b" and "tag=a,b" (tags contain no commas). Drops duplicates and keeps the order.
 Result<std::vector<oci::Tag>> tags_of(const http::Query& query) {
   std::vector<oci::Tag> tags;
   for (std::string_view value : query.all("tag")) {
@@ -78,7 +78,7 @@ Result<std::vector<oci::Tag>> tags_of(const http::Query& query) {
   return tags;
 }
 
-// If-Match: "digest" and If-None-Match: * make a push conditional on what its tags name now.
+// If-Match: "digest" and If-None-Match: * make a push conditional on the current targets of its tags.
 Result<void> add_conditions(const http::Headers& headers, registry::ManifestPush& push) {
   if (const auto field = headers.get("If-Match")) {
     std::string_view tag = http::trimmed(*field);
@@ -102,7 +102,7 @@ Result<registry::ManifestPush> push_of(const Call& call) {
   registry::ManifestPush push;
   HANSA_TRY(push.reference, oci::parse_reference(call.parameter));
   push.media_type = base_media_type(call.request.headers.get("Content-Type").value_or(""));
-  // Known before the body is read.
+  // Reject an unknown media type before reading the body.
   HANSA_CHECK(oci::manifest_kind(push.media_type));
   HANSA_TRY(push.tags, tags_of(call.request.query));
   if (!push.tags.empty() && std::holds_alternative<oci::Tag>(push.reference)) {
@@ -114,9 +114,9 @@ Result<registry::ManifestPush> push_of(const Call& call) {
 
 }  // namespace
 
-Answer get_manifest(Call& call) {
+ResponseTask get_manifest(Call& call) {
   HANSA_CO_TRY(auto reference, existing_reference(call.parameter));
-  call.access.came_from(http::client_network(call.request.connection.client));
+  call.access.set_client(http::client_network(call.request.connection.client));
   HANSA_CO_TRY(const auto content,
                co_await call.services.registry.get_manifest(call.access, call.repository, std::move(reference)));
   auto response = manifest_response(content.head);
@@ -130,7 +130,7 @@ Answer get_manifest(Call& call) {
   co_return response;
 }
 
-Answer head_manifest(Call& call) {
+ResponseTask head_manifest(Call& call) {
   HANSA_CO_TRY(auto reference, existing_reference(call.parameter));
   HANSA_CO_TRY(const auto head,
                co_await call.services.registry.head_manifest(call.access, call.repository, std::move(reference)));
@@ -144,9 +144,9 @@ Answer head_manifest(Call& call) {
   co_return response;
 }
 
-Answer put_manifest(Call& call) {
+ResponseTask put_manifest(Call& call) {
   HANSA_CO_TRY(auto push, push_of(call));
-  BodyMemory::Part memory(*call.services.bodies, call.access.client());
+  BodyMemory::Reservation memory(*call.services.bodies, call.access.client());
   HANSA_CO_TRY(push.body, co_await read_manifest(call.request, memory));
   call.services.metrics.received(push.body.size());
   HANSA_CO_TRY(const auto pushed,
@@ -158,14 +158,14 @@ Answer put_manifest(Call& call) {
   response.headers.add(std::string(digest_header), pushed.digest.text());
   response.headers.add("ETag", entity_tag(pushed.digest.text()));
   if (pushed.subject) response.headers.add("OCI-Subject", pushed.subject->text());
-  // Only what the tag parameter asked for (spec.md, "Pushing Manifests with tags").
+  // OCI-Tag is sent only if the tag parameter was used (spec.md, "Pushing Manifests with tags").
   if (call.request.query.has("tag")) {
     for (const auto& tag : pushed.tags) response.headers.add("OCI-Tag", tag.text());
   }
   co_return response;
 }
 
-Answer delete_manifest(Call& call) {
+ResponseTask delete_manifest(Call& call) {
   HANSA_CO_TRY(auto reference, existing_reference(call.parameter));
   HANSA_CO_CHECK(co_await call.services.registry.delete_manifest(call.access, call.repository, std::move(reference)));
   http::Response response;

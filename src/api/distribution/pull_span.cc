@@ -10,7 +10,7 @@ PullSpan span_of(std::string_view range) {
   if (ranges.outcome != http::RangeOutcome::ranges) return {};
   const auto& first = ranges.list.front();
   if (first.offset < any_size / 2) return {.offset = first.offset, .length = first.length};
-  // Counted from the end, or behind it; of several the others need not reach it.
+  // The first range is a suffix or starts past the end. If more ranges follow, they may not reach the end.
   if (ranges.list.size() > 1) return {.offset = 0, .length = 1};
   return {};
 }

@@ -1,5 +1,5 @@
-// The part of a blob that a request is about, before its size is known: what the registry goes by to choose who sends,
-// and whether bytes may go out while they still come.
+// The part of a blob that a request asks for, computed before the blob's size is known. The registry uses it to choose
+// the member that serves the request, and to decide whether a partly fetched blob may be streamed.
 #pragma once
 
 #include <cstdint>
@@ -10,12 +10,13 @@ namespace hansa::api::distribution {
 
 struct PullSpan {
   std::uint64_t offset = 0;
-  std::uint64_t length = std::numeric_limits<std::uint64_t>::max();  // to the end
+  std::uint64_t length = std::numeric_limits<std::uint64_t>::max();  // The default extends to the end of the blob.
   bool operator==(const PullSpan&) const = default;
 };
 
-// Of the value of a Range field. One that reaches the end only if the answer's last bytes are the blob's: bytes that
-// come before a blob was checked must be followed by those that are held back until it was (P4).
+// Returns the span for the value of a Range header. The span reaches the end of the blob only if the response ends with
+// the blob's last bytes. Unverified bytes may be sent only in such a response, because its last bytes are withheld
+// until the digest is verified (P4).
 PullSpan span_of(std::string_view range);
 
 }  // namespace hansa::api::distribution

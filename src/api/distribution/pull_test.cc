@@ -1,4 +1,4 @@
-// Manifests, blobs and lists as clients read them.
+// Tests the read side of the distribution API: manifests, blobs and lists.
 #include <gtest/gtest.h>
 
 #include "api/distribution/distribution.h"
@@ -52,7 +52,7 @@ class PullTest : public ::testing::Test {
   testing::Fixture fixture{registry};
 };
 
-// P6: what a member answers without a quorum says so, on every read, and is counted; nothing else changes.
+// Every read that is served without a quorum succeeds, has a Warning header and is counted (P6).
 TEST_F(PullTest, StaleAnswersCarryAWarningAndAreCounted) {
   const std::vector<std::string> reads = {"/v2/r/manifests/v1", blob_url, "/v2/r/tags/list", "/v2/_catalog",
                                           "/v2/r/referrers/" + manifest.text()};
@@ -72,33 +72,33 @@ TEST_F(PullTest, StaleAnswersCarryAWarningAndAreCounted) {
   EXPECT_NE(fixture.metrics.render().find("hansa_stale_answers_total 12"), std::string::npos);
 }
 
-// A member of a cluster may send the client to another: 307 with a ticket, which no cache keeps.
-TEST_F(PullTest, ABlobElsewhereIsARedirectWithItsTicket) {
+// A cluster member may redirect the client with status 307 and a ticket. The response must not be cached.
+TEST_F(PullTest, BlobRedirectCarriesTicket) {
   registry.elsewhere = registry::BlobRedirect{.url = "http://n2.example:5000", .ticket = "5f.ab"};
   const auto response = fixture.get(blob_url, {{"Range", "bytes=5-9"}});
   EXPECT_EQ(response.status, 307);
   EXPECT_EQ(header(response, "Location"), "http://n2.example:5000" + blob_url + "?ticket=5f.ab");
   EXPECT_EQ(header(response, "Cache-Control"), "no-store");
   EXPECT_EQ(text_of(response), "");
-  EXPECT_TRUE(registry.asked.may_redirect);
-  EXPECT_EQ(registry.asked.offset, 5U);
-  EXPECT_EQ(registry.asked.length, 5U);
-  EXPECT_FALSE(registry.asked.client.empty());
-  EXPECT_EQ(fixture.get(blob_url, {{"If-None-Match", "*"}}).status, 304) << "what the client has is fetched nowhere";
+  EXPECT_TRUE(registry.last_pull.may_redirect);
+  EXPECT_EQ(registry.last_pull.offset, 5U);
+  EXPECT_EQ(registry.last_pull.length, 5U);
+  EXPECT_FALSE(registry.last_pull.client.empty());
+  EXPECT_EQ(fixture.get(blob_url, {{"If-None-Match", "*"}}).status, 304) << "a conditional hit is not redirected";
 }
 
-TEST_F(PullTest, WhoShowsATicketIsNotAskedForCredentials) {
+TEST_F(PullTest, TicketReplacesCredentials) {
   fixture.users.on = true;
   expect_error(fixture.get(blob_url), 401, "UNAUTHORIZED");
   EXPECT_EQ(fixture.get(blob_url + "?ticket=5f.ab").status, 200);
-  EXPECT_EQ(registry.asked.ticket, "5f.ab");
+  EXPECT_EQ(registry.last_pull.ticket, "5f.ab");
   EXPECT_EQ(fixture.get(blob_url + "?ticket=5f.ab", {{"Authorization", "nonsense"}}).status, 200);
-  // One that does not open is no reason to log in.
+  // A rejected ticket does not trigger a login challenge.
   registry.failure = make_error(ErrorCode::denied, Subject::blob, "the ticket has expired");
   const auto refused = fixture.get(blob_url + "?ticket=5f.ab");
   expect_error(refused, 403, "DENIED");
   EXPECT_FALSE(refused.headers.get("WWW-Authenticate"));
-  // It opens nothing but blobs.
+  // A ticket is valid only for blob reads.
   EXPECT_EQ(fixture.get("/v2/r/manifests/v1?ticket=5f.ab").status, 401);
   EXPECT_EQ(fixture.send(Method::del, blob_url + "?ticket=5f.ab").status, 401);
 }
@@ -113,7 +113,7 @@ TEST_F(PullTest, PingIsEmptyJsonAndNamesTheChallengeWhenThereAreUsers) {
   EXPECT_EQ(header(fixture.get("/v2/", {{"Authorization", "alice"}}), "WWW-Authenticate"), R"(Basic realm="here")");
 }
 
-TEST_F(PullTest, AManifestComesByTagAndByDigestWithItsNames) {
+TEST_F(PullTest, ManifestIsServedByTagAndByDigest) {
   for (const std::string& reference : {std::string("v1"), manifest.text(), "sha256%3A" + manifest.hex()}) {
     const auto response = fixture.get("/v2/r/manifests/" + reference);
     EXPECT_EQ(response.status, 200);
@@ -128,7 +128,7 @@ TEST_F(PullTest, AManifestComesByTagAndByDigestWithItsNames) {
   }
 }
 
-TEST_F(PullTest, ReferencesThatCannotExistAreAnsweredBySpec) {
+TEST_F(PullTest, UnknownAndInvalidReferencesGetSpecErrors) {
   expect_error(fixture.get("/v2/r/manifests/v2"), 404, "MANIFEST_UNKNOWN");
   expect_error(fixture.get("/v2/r/manifests/.bad"), 404, "MANIFEST_UNKNOWN");
   expect_error(fixture.get("/v2/r/manifests/" + std::string(129, 'x')), 404, "MANIFEST_UNKNOWN");
@@ -138,7 +138,7 @@ TEST_F(PullTest, ReferencesThatCannotExistAreAnsweredBySpec) {
   expect_error(fixture.get("/v2/r/blobs/" + digest_of("x").text()), 404, "BLOB_UNKNOWN");
 }
 
-TEST_F(PullTest, WhatTheClientHasIsNotSentAgain) {
+TEST_F(PullTest, IfNoneMatchHitIs304) {
   const std::string tag = "\"" + manifest.text() + "\"";
   for (const std::string& field : {tag, "W/" + tag, "\"x\", " + tag, std::string("*")}) {
     const auto response = fixture.get("/v2/r/manifests/v1", {{"If-None-Match", field}});
@@ -176,7 +176,7 @@ TEST_F(PullTest, ABlobWithoutAFileIsStreamed) {
 }
 
 TEST_F(PullTest, ADamagedBlobIs503AndNever404) {
-  registry.rotten = true;
+  registry.blobs_corrupt = true;
   const auto response = fixture.get(blob_url);
   expect_error(response, 503, "UNAVAILABLE");
   EXPECT_EQ(header(response, "Retry-After"), "1");
@@ -213,7 +213,7 @@ TEST_F(PullTest, RangesOutsideOrReversedAre416WithTheSize) {
   EXPECT_EQ(range("lines=1-2").status, 200);
 }
 
-// Whoever gets the whole layer instead has saved nothing; clients answer a 400 with fewer ranges.
+// Sending the whole layer instead would defeat the ranges. Clients retry a 400 with fewer ranges.
 TEST_F(PullTest, TooManyRangesAreRefused) {
   std::string many = "bytes=0-0";
   for (std::size_t i = 1; i < http::max_ranges; ++i) many += ",2-2";
@@ -262,27 +262,28 @@ TEST_F(PullTest, TagsComeInPagesWithARelativeLink) {
   const auto last = fixture.get("/v2/r/tags/list?n=2&last=b");
   EXPECT_EQ(text_of(last), R"({"name":"r","tags":["c","v1"]})");
   EXPECT_FALSE(last.headers.get("Link"));
-  // The name before the page need not exist any more.
+  // The name in "last" need not exist.
   EXPECT_EQ(text_of(fixture.get("/v2/r/tags/list?last=bb")), R"({"name":"r","tags":["c","v1"]})");
   const auto none = fixture.get("/v2/r/tags/list?n=0");
   EXPECT_EQ(text_of(none), R"({"name":"r","tags":[]})");
   EXPECT_FALSE(none.headers.get("Link"));
-  EXPECT_EQ(text_of(fixture.get("/v2/r/tags/list?n=99999999&ns=docker.io")), R"({"name":"r","tags":["a","b","c","v1"]})");
+  EXPECT_EQ(text_of(fixture.get("/v2/r/tags/list?n=99999999&ns=docker.io")),
+            R"({"name":"r","tags":["a","b","c","v1"]})");
 }
 
-TEST_F(PullTest, TagListsRefuseWhatIsNoNumber) {
+TEST_F(PullTest, TagListRejectsInvalidPagination) {
   for (const std::string query : {"n=x", "n=-1", "n=", "n=1&n=2", "last=a&last=b"}) {
     expect_error(fixture.get("/v2/r/tags/list?" + query), 400, "UNSUPPORTED");
   }
   expect_error(fixture.get("/v2/unknown/tags/list"), 404, "NAME_UNKNOWN");
 }
 
-TEST_F(PullTest, AListLongerThanAPageOfTheRegistryIsWhole) {
+TEST_F(PullTest, LongListSpansSeveralRegistryPages) {
   auto& tags = registry.repositories["r"].tags;
   tags.clear();
   for (int i = 0; i < 2500; ++i) tags.emplace("t" + std::to_string(10000 + i), manifest);
   const auto response = fixture.get("/v2/r/tags/list");
-  EXPECT_EQ(std::ranges::count(text_of(response), 't'), 2500 + 1);  // and the key "tags"
+  EXPECT_EQ(std::ranges::count(text_of(response), 't'), 2500 + 1);  // One more for the key "tags".
   EXPECT_NE(header(fixture.get("/v2/r/tags/list?n=1500"), "Link").find("last=t11499>"), std::string::npos);
 }
 
@@ -312,7 +313,7 @@ TEST_F(PullTest, ReferrersAreAnIndexWithFilterAndPages) {
   EXPECT_FALSE(all.headers.get("OCI-Filters-Applied"));
   const auto page = fixture.get(url + "?artifactType=x%2Fy&artifactType=a+b&n=1");
   EXPECT_EQ(header(page, "OCI-Filters-Applied"), "artifactType");
-  EXPECT_EQ(registry.types_asked, (std::vector<std::string>{"x/y", "a+b"}));
+  EXPECT_EQ(registry.requested_types, (std::vector<std::string>{"x/y", "a+b"}));
   EXPECT_EQ(header(page, "Link"), "</v2/r/referrers/" + manifest.text() + "?n=1&last=" + a.text() +
                                       R"(&artifactType=x/y&artifactType=a%2Bb>; rel="next")");
   const auto none = fixture.get("/v2/unknown/referrers/" + manifest.text());
@@ -321,8 +322,8 @@ TEST_F(PullTest, ReferrersAreAnIndexWithFilterAndPages) {
   expect_error(fixture.get("/v2/r/referrers/v1"), 400, "DIGEST_INVALID");
 }
 
-// Bytes of a blob that still comes go out only where the last ones, which wait for its digest, follow.
-TEST(PullSpan, OnlyWhatReachesTheEndCountsAsReachingIt) {
+// A partly fetched blob may be streamed only if the response ends with its last bytes, which wait for verification.
+TEST(PullSpan, ReachesEndOnlyIfResponseEndsWithLastByte) {
   const PullSpan whole;
   EXPECT_EQ(span_of("bytes=0-"), (PullSpan{.offset = 0, .length = 1ULL << 60}));
   EXPECT_EQ(span_of("bytes=5-9"), (PullSpan{.offset = 5, .length = 5}));

@@ -1,4 +1,4 @@
-// Manifests, blobs and upload sessions as clients write them.
+// Tests the write side of the distribution API: manifests, blobs and upload sessions.
 #include <gtest/gtest.h>
 
 #include "api/distribution/distribution.h"
@@ -51,7 +51,7 @@ class PushTest : public ::testing::Test {
   testing::Fixture fixture{registry};
 };
 
-TEST_F(PushTest, AManifestThatFindsNoMemoryIsRefusedForNow) {
+TEST_F(PushTest, ManifestOverMemoryBudgetIs429) {
   auto services = fixture.services();
   services.bodies = std::make_shared<BodyMemory>(index.size());
   fixture.handler = make_handler(std::move(services), routes());
@@ -129,7 +129,7 @@ TEST_F(PushTest, ConditionsReachTheRegistry) {
   EXPECT_EQ(put_manifest("v1", {{"If-None-Match", "*"}}).status, 201);
   EXPECT_TRUE(registry.pushed->if_none_match);
   EXPECT_FALSE(registry.pushed->if_match);
-  registry.failure = make_error(ErrorCode::precondition, Subject::manifest, "v1 is another now");
+  registry.failure = make_error(ErrorCode::precondition, Subject::manifest, "v1 has changed");
   EXPECT_EQ(put_manifest("v1", {{"If-None-Match", "*"}}).status, 412);
   EXPECT_EQ(put_manifest("v1", {{"If-Match", "\"x\""}}).status, 400);
   EXPECT_EQ(put_manifest("v1", {{"If-None-Match", "\"x\""}}).status, 400);
@@ -148,19 +148,19 @@ TEST_F(PushTest, DeletesAre202AndThen404) {
   expect_error(fixture.send(Method::del, url), 405, "DENIED");
 }
 
-TEST_F(PushTest, ASessionIsOpenedFedAndFinished) {
+TEST_F(PushTest, ChunkedUploadCreatesBlob) {
   expect_session(post(), 202, "0-0");
   const auto digest = digest_of("hello world");
   expect_session(fixture.send(Method::patch, session, {{"Content-Range", "0-4"}}, "hello"), 202, "0-4");
   expect_session(fixture.get(session), 204, "0-4");
   expect_session(fixture.send(Method::patch, session, {}, " wor", true), 202, "0-8");
-  // The rest with the closing PUT, without Content-Range.
+  // The final PUT carries the remaining bytes, without Content-Range.
   expect_created(put(session + "?digest=" + digest.text(), "ld"), digest);
   EXPECT_EQ(blob(digest), "hello world");
   expect_error(fixture.get(session), 404, "BLOB_UPLOAD_UNKNOWN");
 }
 
-TEST_F(PushTest, ChunksOutOfOrderAre416AndSayWhereTheSessionStands) {
+TEST_F(PushTest, OutOfOrderChunkIs416WithCurrentRange) {
   post();
   fixture.send(Method::patch, session, {}, "hello");
   const auto digest = digest_of("hello!");
@@ -171,12 +171,12 @@ TEST_F(PushTest, ChunksOutOfOrderAre416AndSayWhereTheSessionStands) {
   expect_created(put(session + "?digest=" + digest.text(), "!", {{"Content-Range", "5-5"}}), digest);
 }
 
-TEST_F(PushTest, ContentRangeInHttpsFormIsTakenToo) {
+TEST_F(PushTest, AcceptsContentRangeInHttpForm) {
   post();
   expect_session(fixture.send(Method::patch, session, {{"Content-Range", "bytes 0-4/11"}}, "hello"), 202, "0-4");
 }
 
-TEST_F(PushTest, TheClosingPutNeedsOneGoodDigest) {
+TEST_F(PushTest, FinalPutNeedsOneValidDigest) {
   post();
   expect_error(put(session, "x"), 400, "DIGEST_INVALID");
   expect_error(put(session + "?digest=sha256:x", "x"), 400, "DIGEST_INVALID");
@@ -191,7 +191,7 @@ TEST_F(PushTest, ASessionCanBeCancelled) {
   expect_error(fixture.send(Method::del, session), 404, "BLOB_UPLOAD_UNKNOWN");
 }
 
-TEST_F(PushTest, AWholeBlobGoesInOnePost) {
+TEST_F(PushTest, MonolithicPostCreatesBlob) {
   const auto digest = oci::Digest::compute(oci::Algorithm::sha512, as_bytes("blob"));
   expect_created(post("?digest=" + digest.text(), "blob", {{"Content-Type", "application/octet-stream"}}), digest);
   EXPECT_EQ(blob(digest), "blob");

@@ -1,4 +1,5 @@
-// ReaderSource: a body made of pieces of a blob and of text, for blobs that have no file descriptor to send from.
+// ReaderSource streams a response body that consists of blob ranges and literal text. It serves blobs that have no file
+// descriptor.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +12,7 @@
 
 namespace hansa::api::distribution {
 
-// Text, or (length > 0) a part of the blob.
+// A range of the blob if `length` is not 0, otherwise `text`.
 struct Piece {
   std::string text;
   std::uint64_t offset = 0;
@@ -48,7 +49,7 @@ class ReaderSource final : public io::ByteSource {
   std::shared_ptr<blob::BlobReader> reader_;
   std::vector<Piece> pieces_;
   std::size_t at_ = 0;
-  std::uint64_t done_ = 0;  // of the piece at_
+  std::uint64_t done_ = 0;  // Bytes already read from pieces_[at_].
 };
 
 }  // namespace hansa::api::distribution

@@ -7,7 +7,7 @@
 namespace hansa::api::distribution {
 namespace {
 
-// Counts what a body brings, whatever becomes of it.
+// Adds the bytes read from a request body to the metrics, even if the request fails.
 class CountedBody final : public io::ByteSource {
  public:
   CountedBody(io::ByteSource& inner, metrics::ServerMetrics& metrics) : inner_(inner), metrics_(metrics) {}
@@ -27,7 +27,7 @@ class CountedBody final : public io::ByteSource {
   std::uint64_t count_ = 0;
 };
 
-// "0-99": what has been received; an empty session says "0-0" for want of a form for nothing.
+// Formats the received bytes as "0-99". An empty session gives "0-0", because the format cannot express an empty range.
 std::string received_range(std::uint64_t received) {
   return "0-" + std::to_string(received == 0 ? 0 : received - 1);
 }
@@ -54,7 +54,7 @@ Error bad_range(std::string message) {
   return make_error(ErrorCode::range, Subject::upload, std::move(message));
 }
 
-// Content-Range of a chunk: "<start>-<end>" as the specification has it, or "bytes <start>-<end>/<size>" as HTTP has.
+// Parses Content-Range in the specification's form "<start>-<end>" or in HTTP's form "bytes <start>-<end>/<size>".
 Result<std::optional<registry::ChunkRange>> chunk_range(const http::Request& request) {
   const auto field = request.headers.get("Content-Range");
   if (!field) return std::nullopt;
@@ -69,13 +69,13 @@ Result<std::optional<registry::ChunkRange>> chunk_range(const http::Request& req
   }
   const auto length = request.content_length;
   if (length && *last - *first != *length - 1) {
-    return bad_range("Content-Range " + std::string(text) + " does not have the " + std::to_string(*length) +
+    return bad_range("Content-Range " + std::string(text) + " does not match the " + std::to_string(*length) +
                      " bytes of Content-Length");
   }
   return registry::ChunkRange{.first = *first, .last = *last};
 }
 
-// 416 tells where the session stands, so that the client can go on from there.
+// Responds with 416 and the session's current range, so that the client can resume.
 io::Task<Result<http::Response>> refuse_chunk(Call& call, Error error) {
   auto status = co_await call.services.registry.upload_status(call.access, call.repository, call.parameter);
   if (!status) co_return std::move(status).error();
@@ -86,7 +86,7 @@ io::Task<Result<http::Response>> refuse_chunk(Call& call, Error error) {
   co_return response;
 }
 
-// The one digest parameter.
+// Returns the digest parameter, which must appear exactly once.
 Result<oci::Digest> final_digest(const http::Query& query) {
   const auto values = query.all("digest");
   if (values.size() != 1) {
@@ -95,32 +95,32 @@ Result<oci::Digest> final_digest(const http::Query& query) {
   return oci::Digest::parse(values.front());
 }
 
-Answer open_session(Call& call, oci::Algorithm algorithm) {
+ResponseTask open_session(Call& call, oci::Algorithm algorithm) {
   HANSA_CO_TRY(const auto status,
                co_await call.services.registry.begin_upload(call.access, call.repository, algorithm));
   co_return session_response(call, status, 202);
 }
 
-// What cannot be mounted becomes an upload: also for names and digests that are none (spec.md, "Mounting a blob").
-Answer mount_or_open(Call& call, std::string mount) {
+// A failed mount opens an upload session, even if the name or digest is invalid (spec.md, "Mounting a blob").
+ResponseTask mount_or_open(Call& call, std::string mount) {
   const auto digest = oci::Digest::parse(mount);
   if (!digest) co_return co_await open_session(call, oci::Algorithm::sha256);
   std::optional<oci::RepositoryName> from;
-  bool source_named_well = true;
+  bool source_valid = true;
   if (const auto name = call.request.query.get("from")) {
     auto parsed = oci::RepositoryName::parse(*name);
-    source_named_well = parsed.has_value();
+    source_valid = parsed.has_value();
     if (parsed) from = std::move(*parsed);
   }
   bool mounted = false;
-  if (source_named_well) {
+  if (source_valid) {
     HANSA_CO_TRY(mounted, co_await call.services.registry.mount_blob(call.access, call.repository, *digest, from));
   }
   if (mounted) co_return created(call, *digest);
   co_return co_await open_session(call, digest->algorithm());
 }
 
-Answer push_whole(Call& call) {
+ResponseTask push_whole(Call& call) {
   const std::string type = base_media_type(call.request.headers.get("Content-Type").value_or(""));
   if (!type.empty() && type != oci::media_type::octet_stream) {
     co_return make_error(ErrorCode::unsupported, Subject::media_type,
@@ -134,11 +134,11 @@ Answer push_whole(Call& call) {
 
 }  // namespace
 
-Answer begin_upload(Call& call) {
+ResponseTask begin_upload(Call& call) {
   const http::Query& query = call.request.query;
   if (const auto mount = query.get("mount")) co_return co_await mount_or_open(call, std::string(*mount));
   if (query.has("from")) {
-    co_return make_error(ErrorCode::unsupported, Subject::request, "from needs mount, the digest to be mounted");
+    co_return make_error(ErrorCode::unsupported, Subject::request, "the parameter from requires the parameter mount");
   }
   if (query.has("digest")) co_return co_await push_whole(call);
   oci::Algorithm algorithm = oci::Algorithm::sha256;
@@ -148,13 +148,13 @@ Answer begin_upload(Call& call) {
   co_return co_await open_session(call, algorithm);
 }
 
-Answer upload_status(Call& call) {
+ResponseTask upload_status(Call& call) {
   HANSA_CO_TRY(const auto status,
                co_await call.services.registry.upload_status(call.access, call.repository, call.parameter));
   co_return session_response(call, status, 204);
 }
 
-Answer append_upload(Call& call) {
+ResponseTask append_upload(Call& call) {
   auto range = chunk_range(call.request);
   if (!range) co_return co_await refuse_chunk(call, std::move(range).error());
   CountedBody body(*call.request.body, call.services.metrics);
@@ -165,7 +165,7 @@ Answer append_upload(Call& call) {
   co_return co_await refuse_chunk(call, std::move(status).error());
 }
 
-Answer finish_upload(Call& call) {
+ResponseTask finish_upload(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, final_digest(call.request.query));
   auto range = chunk_range(call.request);
   if (!range) co_return co_await refuse_chunk(call, std::move(range).error());
@@ -177,7 +177,7 @@ Answer finish_upload(Call& call) {
   co_return co_await refuse_chunk(call, std::move(done).error());
 }
 
-Answer cancel_upload(Call& call) {
+ResponseTask cancel_upload(Call& call) {
   HANSA_CO_CHECK(co_await call.services.registry.cancel_upload(call.access, call.repository, call.parameter));
   http::Response response;
   response.status = 204;

@@ -1,4 +1,4 @@
-// What the tests of the API share: a handler with a known authenticator, a recording log and made-up requests.
+// The fixture of the API tests: a handler with a fake authenticator and a recording log, and helpers to send requests.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -14,24 +14,24 @@
 
 namespace hansa::api::testing {
 
-// "alice" may do everything, "bob" may read; the anonymous caller may what `anonymous` says.
-class Rights final : public auth::AccessPolicy {
+// "alice" may do everything and "bob" may read. The two flags control anonymous access.
+class FakePolicy final : public auth::AccessPolicy {
  public:
   bool anonymous_reads = false;
   bool anonymous_all = false;
-  bool allows(const auth::Identity& who, auth::Action action, const oci::RepositoryName&) const override {
-    if (who.user == "alice" || (who.anonymous() && anonymous_all)) return true;
-    return action == auth::Action::read && (who.user == "bob" || anonymous_reads);
+  bool allows(const auth::Identity& identity, auth::Action action, const oci::RepositoryName&) const override {
+    if (identity.user == "alice" || (identity.anonymous() && anonymous_all)) return true;
+    return action == auth::Action::read && (identity.user == "bob" || anonymous_reads);
   }
-  bool is_admin(const auth::Identity& who) const override { return who.user == "alice"; }
+  bool is_admin(const auth::Identity& identity) const override { return identity.user == "alice"; }
 };
 
-// Authorization: the bare user name.
-class Users final : public auth::Authenticator {
+// Accepts the bare user name as the value of the Authorization header.
+class FakeAuthenticator final : public auth::Authenticator {
  public:
-  std::shared_ptr<Rights> rights = std::make_shared<Rights>();
+  std::shared_ptr<FakePolicy> rights = std::make_shared<FakePolicy>();
   bool on = false;
-  bool tokens = false;  // what a refusal tells clients to fetch
+  bool tokens = false;  // Whether challenges ask for a bearer token.
   auth::Credentials last;
   io::Task<Result<auth::Access>> authenticate(auth::Credentials credentials) override {
     last = credentials;
@@ -48,7 +48,7 @@ class Users final : public auth::Authenticator {
   std::string challenge() const override { return R"(Basic realm="here")"; }
   bool wants_token(const auth::Credentials&) const override { return tokens; }
   Result<std::string> token(std::string_view login) const override { return "of " + std::string(login); }
-  bool may_read_metrics(const auth::Identity& who) const override { return !on || who.user == "alice"; }
+  bool may_read_metrics(const auth::Identity& identity) const override { return !on || identity.user == "alice"; }
 };
 
 class RecordingLog final : public Logger {
@@ -95,7 +95,7 @@ class Fixture {
   }
   void set_routes(std::vector<Route> routes) { handler = make_handler(services(), std::move(routes)); }
 
-  // `body` is declared by Content-Length unless `chunked`.
+  // Sends a request. It has a Content-Length unless `chunked` is set.
   http::Response send(http::Method method, const std::string& target, const Fields& fields = {},
                       const std::string& body = "", bool chunked = false) {
     http::Request request;
@@ -127,7 +127,7 @@ class Fixture {
   sim::SimExecutor executor{world, "loop"};
   sim::SimClock clock{world, "node"};
   registry::Registry& registry;
-  Users users;
+  FakeAuthenticator users;
   RecordingLog log;
   metrics::ServerMetrics metrics{{.version = "t", .spec_version = "1.1.1", .commit = ""}};
   std::function<bool()> ready;
@@ -145,7 +145,7 @@ inline std::string text_of(const http::Response& response) {
   return "";
 }
 
-// The response has this status and the one error code, in the specification's form.
+// Expects this status and a body in the specification's format with this error code.
 inline void expect_error(const http::Response& response, int status, std::string_view code) {
   EXPECT_EQ(response.status, status) << text_of(response);
   EXPECT_EQ(header(response, "Content-Type"), "application/json");

@@ -1,5 +1,5 @@
-// A registry in memory: enough of the use cases to see what the API makes of requests and results. No rights: the
-// API's own checks are under test.
+// An in-memory registry that is just complete enough to test how the API translates requests and results. It checks no
+// permissions, so the tests see only the API's own checks.
 #pragma once
 
 #include <algorithm>
@@ -39,22 +39,22 @@ class MemoryRegistry final : public registry::Registry {
     std::map<oci::Digest, std::string> blobs;
     std::vector<registry::Referrer> referrers;
   };
-  std::optional<registry::BlobRedirect> elsewhere;  // where every blob is sent from; empty: here
-  registry::BlobPull asked;                          // by the last blob's request
+  std::optional<registry::BlobRedirect> elsewhere;  // If set, every blob request is redirected.
+  registry::BlobPull last_pull;                     // The options of the last blob request.
   std::map<std::string, Repository> repositories;
-  bool stale = false;  // of every answer that can be
+  bool stale = false;  // Marks all reads as stale.
   std::map<std::string, std::string> sessions;
-  std::optional<Error> failure;                  // of the next call, whatever it is
-  std::optional<registry::ManifestPush> pushed;  // the last one
+  std::optional<Error> failure;                  // If set, the next call fails with this error.
+  std::optional<registry::ManifestPush> pushed;  // The last manifest push.
   std::optional<oci::Algorithm> began_with;
   std::optional<oci::RepositoryName> mounted_from;
-  std::vector<std::string> types_asked;
+  std::vector<std::string> requested_types;
   int descriptor = -1;
-  bool rotten = false;
+  bool blobs_corrupt = false;
 
-  io::Task<Result<registry::ManifestHead>> head_manifest(auth::Access who, oci::RepositoryName repository,
+  io::Task<Result<registry::ManifestHead>> head_manifest(auth::Access access, oci::RepositoryName repository,
                                                          oci::Reference reference) override {
-    HANSA_CO_TRY(auto content, co_await get_manifest(std::move(who), std::move(repository), std::move(reference)));
+    HANSA_CO_TRY(auto content, co_await get_manifest(std::move(access), std::move(repository), std::move(reference)));
     co_return content.head;
   }
   io::Task<Result<registry::ManifestContent>> get_manifest(auth::Access, oci::RepositoryName repository,
@@ -99,19 +99,19 @@ class MemoryRegistry final : public registry::Registry {
     if (!gone) co_return unknown(Subject::manifest);
     co_return Result<void>();
   }
-  io::Task<Result<registry::BlobHead>> head_blob(auth::Access who, oci::RepositoryName repository,
+  io::Task<Result<registry::BlobHead>> head_blob(auth::Access access, oci::RepositoryName repository,
                                                  oci::Digest digest) override {
-    HANSA_CO_TRY(auto content, co_await get_blob(std::move(who), std::move(repository), digest, {}));
+    HANSA_CO_TRY(auto content, co_await get_blob(std::move(access), std::move(repository), digest, {}));
     co_return content.head;
   }
   io::Task<Result<registry::BlobContent>> get_blob(auth::Access, oci::RepositoryName repository, oci::Digest digest,
                                                    registry::BlobPull pull) override {
-    asked = pull;
+    last_pull = pull;
     if (failure) co_return *std::exchange(failure, std::nullopt);
     Repository& here = repositories[repository.text()];
     const auto found = here.blobs.find(digest);
     if (found == here.blobs.end()) co_return unknown(Subject::blob);
-    if (rotten) co_return make_error(ErrorCode::corrupt, Subject::blob, "rotten");
+    if (blobs_corrupt) co_return make_error(ErrorCode::corrupt, Subject::blob, "the blob is corrupt");
     auto reader = std::make_shared<MemoryReader>(found->second);
     reader->fd = descriptor;
     co_return registry::BlobContent{
@@ -151,7 +151,7 @@ class MemoryRegistry final : public registry::Registry {
     if (found == sessions.end()) co_return unknown(Subject::upload);
     co_return registry::UploadStatus{.session = session, .received = found->second.size()};
   }
-  io::Task<Result<registry::UploadStatus>> append_upload(auth::Access who, oci::RepositoryName repository,
+  io::Task<Result<registry::UploadStatus>> append_upload(auth::Access access, oci::RepositoryName repository,
                                                          std::string session, std::optional<registry::ChunkRange> range,
                                                          io::ByteSource& body) override {
     const auto found = sessions.find(session);
@@ -161,12 +161,12 @@ class MemoryRegistry final : public registry::Registry {
     }
     HANSA_CO_TRY(const std::string bytes, co_await all_of(&body));
     sessions[session] += bytes;
-    co_return co_await upload_status(std::move(who), std::move(repository), session);
+    co_return co_await upload_status(std::move(access), std::move(repository), session);
   }
-  io::Task<Result<void>> finish_upload(auth::Access who, oci::RepositoryName repository, std::string session,
+  io::Task<Result<void>> finish_upload(auth::Access access, oci::RepositoryName repository, std::string session,
                                        std::optional<registry::ChunkRange> range, io::ByteSource& body,
                                        oci::Digest digest) override {
-    HANSA_CO_TRY(const auto status, co_await append_upload(std::move(who), repository, session, range, body));
+    HANSA_CO_TRY(const auto status, co_await append_upload(std::move(access), repository, session, range, body));
     const std::string content = sessions[status.session];
     sessions.erase(session);
     co_return keep(repository, digest, content);
@@ -195,7 +195,7 @@ class MemoryRegistry final : public registry::Registry {
   io::Task<Result<registry::ReferrerList>> list_referrers(auth::Access, oci::RepositoryName repository, oci::Digest,
                                                           std::vector<std::string> types,
                                                           registry::Page page) override {
-    types_asked = types;
+    requested_types = types;
     registry::ReferrerList list;
     list.stale = stale;
     for (const auto& referrer : repositories[repository.text()].referrers) {
@@ -210,7 +210,7 @@ class MemoryRegistry final : public registry::Registry {
   }
 
  private:
-  static Error unknown(Subject subject) { return make_error(ErrorCode::not_found, subject, "it is not here"); }
+  static Error unknown(Subject subject) { return make_error(ErrorCode::not_found, subject, "not found"); }
   static io::Task<Result<std::string>> all_of(io::ByteSource* body) {
     std::string all;
     std::string buffer(1000, '\0');
@@ -222,7 +222,7 @@ class MemoryRegistry final : public registry::Registry {
   }
   Result<void> keep(const oci::RepositoryName& repository, const oci::Digest& digest, const std::string& content) {
     if (oci::Digest::compute(digest.algorithm(), as_bytes(content)) != digest) {
-      return make_error(ErrorCode::invalid, Subject::digest, "the bytes are others");
+      return make_error(ErrorCode::invalid, Subject::digest, "digest mismatch");
     }
     repositories[repository.text()].blobs[digest] = content;
     return {};

@@ -1,4 +1,4 @@
-// Taking in a file that lies on the same disk already.
+// Stages a file that is already on the same file system by hard-linking it.
 #include "blob/disk/store_impl.h"
 #include "io/wait.h"
 
@@ -7,8 +7,8 @@ namespace hansa::blob::disk {
 io::Task<Result<std::shared_ptr<StagedBlob>>> Store::adopt_staged(std::string id, std::string file,
                                                                   oci::Algorithm algorithm) {
   auto work = [this, &id, &file]() -> Result<void> {
-    if (!is_staging_id(id)) return make_error(ErrorCode::invalid, Subject::upload, "no id for a staged blob: " + id);
-    auto linked = disk_.link(file, layout_.staged(id));
+    if (!is_staging_id(id)) return make_error(ErrorCode::invalid, Subject::upload, "invalid upload id: " + id);
+    auto linked = disk_.link(file, paths_.staged(id));
     if (linked || linked.error().code != ErrorCode::io) return linked;
     Error error = std::move(linked).error();
     error.code = ErrorCode::unsupported;

@@ -5,24 +5,24 @@
 
 namespace hansa::blob::disk {
 
-std::string Layout::algorithm_directory(oci::Algorithm algorithm) const {
+std::string BlobPaths::algorithm_directory(oci::Algorithm algorithm) const {
   return blobs() + "/" + std::string(oci::to_string(algorithm));
 }
 
-std::string Layout::directory(const oci::Digest& digest) const {
+std::string BlobPaths::directory(const oci::Digest& digest) const {
   return algorithm_directory(digest.algorithm()) + "/" + digest.hex().substr(0, 2);
 }
 
-std::string Layout::file(const oci::Digest& digest) const {
+std::string BlobPaths::file(const oci::Digest& digest) const {
   return directory(digest) + "/" + digest.hex();
 }
 
-std::string Layout::trashed(const oci::Digest& digest, std::uint64_t tick) const {
+std::string BlobPaths::trashed(const oci::Digest& digest, std::uint64_t tick) const {
   return trash() + "/" + std::to_string(tick) + "-" + std::string(oci::to_string(digest.algorithm())) + "-" +
          digest.hex();
 }
 
-std::string Layout::quarantined(const oci::Digest& digest, std::string_view nonce) const {
+std::string BlobPaths::quarantined(const oci::Digest& digest, std::string_view nonce) const {
   return quarantine() + "/" + std::string(oci::to_string(digest.algorithm())) + "-" + digest.hex() + "-" +
          std::string(nonce);
 }

@@ -1,4 +1,4 @@
-// Where things lie under the store's root. Paths are made of digests and checked ids only.
+// Builds the paths below the store's root (see disk_store.h). Paths contain only digests and validated ids.
 #pragma once
 
 #include <array>
@@ -13,9 +13,9 @@ namespace hansa::blob::disk {
 
 inline constexpr std::array all_algorithms = {oci::Algorithm::sha256, oci::Algorithm::sha384, oci::Algorithm::sha512};
 
-class Layout {
+class BlobPaths {
  public:
-  explicit Layout(std::string root) : root_(std::move(root)) {}
+  explicit BlobPaths(std::string root) : root_(std::move(root)) {}
   std::string blobs() const { return root_ + "/blobs"; }
   std::string staging() const { return root_ + "/staging"; }
   std::string trash() const { return root_ + "/trash"; }
@@ -26,7 +26,7 @@ class Layout {
   std::string file(const oci::Digest& digest) const;
   std::string sidecar(const oci::Digest& digest) const { return file(digest) + ".crc"; }
   std::string staged(std::string_view id) const { return staging() + "/" + std::string(id); }
-  // Sums of a staged file until it has a name.
+  // The checksums of a staged blob, until it is installed.
   std::string staged_sidecar(std::string_view id) const { return staged(id) + ".crc"; }
   // trash/<tick>-<algorithm>-<hex>
   std::string trashed(const oci::Digest& digest, std::uint64_t tick) const;
@@ -36,11 +36,10 @@ class Layout {
   std::string root_;
 };
 
-// The tick in a trash name; empty for names that are not ours.
+// Parse the name of a file in the trash. Return nullopt for names that the store did not create.
 std::optional<std::uint64_t> tick_of_trash(std::string_view name);
-// The digest in it, likewise.
 std::optional<oci::Digest> digest_of_trash(std::string_view name);
-// Session ids are file names: 1 to 128 of a-z, A-Z, 0-9, '-', '_'.
+// Returns true if `id` is a valid staging file name: 1 to 128 characters from a-z, A-Z, 0-9, '-' and '_'.
 bool is_staging_id(std::string_view id);
 
 }  // namespace hansa::blob::disk

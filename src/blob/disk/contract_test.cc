@@ -1,4 +1,4 @@
-// The promises of every BlobStore, on the real disk and on the simulated one.
+// Runs the BlobStore contract suite on the real disk and on the simulated one.
 #include "blob/disk/testing/fixture.h"
 
 namespace hansa::blob::disk {
@@ -7,7 +7,7 @@ namespace {
 using RealStore = StoreHarness<sim::RealHarness>;
 INSTANTIATE_TYPED_TEST_SUITE_P(OnTheRealDisk, BlobStoreContract, RealStore);
 
-// Here any call of the disk on the event loop stops the test.
+// Fails the test if the store calls the disk from the event loop.
 class SimStore : public StoreHarness<SimPorts> {
  public:
   SimStore() { ports().sim_disk.forbid_on_loop(); }

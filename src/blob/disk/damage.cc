@@ -1,27 +1,26 @@
-// What becomes of bytes that are damaged, that the disk gives errors for, or whose checksums are gone. Whole files are
-// hashed in pieces and without their digest's lock: it takes long.
+// Handling of corrupt blobs, read errors and missing checksums. Hashing a whole file is slow, so it is done in pieces
+// and without the digest's lock.
 #include "blob/disk/store_impl.h"
 
 namespace hansa::blob::disk {
 namespace {
 
-constexpr std::size_t max_unreadable = 100'000;  // blobs that are remembered; of a disk that fails altogether
+constexpr std::size_t max_unreadable = 100'000;  // Bounds memory use if the whole disk fails.
 
 }  // namespace
 
 Error unreadable(const oci::Digest& digest, const Error& error) {
-  return make_error(error.code, Subject::blob,
-                    "the disk does not give the bytes of " + digest.text() + ": " + error.message);
+  return make_error(error.code, Subject::blob, "cannot read blob " + digest.text() + ": " + error.message);
 }
 
 // ---- scrub ------------------------------------------------------------------------------------------------------
 
 io::Task<Result<void>> Store::scrub(oci::Digest digest) {
-  return scrub_on(io::Pool::upkeep, std::move(digest));
+  return scrub_on(io::Pool::maintenance, std::move(digest));
 }
 
 struct Store::Scrubbing {
-  Scrubbing(Store& by, oci::Digest of) : store(by), digest(std::move(of)), hasher(digest.algorithm()) {
+  Scrubbing(Store& owner, oci::Digest blob) : store(owner), digest(std::move(blob)), hasher(digest.algorithm()) {
     const MutexLock guard(store.mutex_);
     store.scrubbing_.insert(this);
   }
@@ -39,7 +38,7 @@ struct Store::Scrubbing {
   ChunkSummer summer;
   std::uint64_t length = 0;
   std::uint64_t at = 0;
-  bool replaced = false;  // another file has the name since; with the store's mutex held
+  bool replaced = false;  // True if the file was replaced during the scrub. Guarded by the store's mutex_.
 };
 
 io::Task<Result<void>> Store::scrub_on(io::Pool pool, oci::Digest digest) {
@@ -55,55 +54,55 @@ io::Task<Result<void>> Store::scrub_on(io::Pool pool, oci::Digest digest) {
   co_return done;
 }
 
-// Whether that was all.
-Result<bool> Store::scrub_step(Scrubbing& now) {
-  if (now.file == nullptr) {
-    auto opened = disk_.open(layout_.file(now.digest), io::OpenMode::read);
-    // Swept meanwhile: nothing to check.
+// Hashes the next piece. Returns true when the scrub is complete.
+Result<bool> Store::scrub_step(Scrubbing& state) {
+  if (state.file == nullptr) {
+    auto opened = disk_.open(paths_.file(state.digest), io::OpenMode::read);
+    // The blob was swept in the meantime.
     if (!opened && opened.error().code == ErrorCode::not_found) return true;
-    if (!opened) return unreadable(now.digest, opened.error());
-    now.file = *std::move(opened);
-    const auto length = now.file->size();
-    if (!length) return unreadable(now.digest, length.error());
-    now.length = *length;
+    if (!opened) return unreadable(state.digest, opened.error());
+    state.file = *std::move(opened);
+    const auto length = state.file->size();
+    if (!length) return unreadable(state.digest, length.error());
+    state.length = *length;
   }
-  const auto read = read_piece(*now.file, now.at, now.length, [&now](ConstBytes data) {
-    now.hasher.update(data);
-    now.summer.update(data);
+  const auto read = read_piece(*state.file, state.at, state.length, [&state](ConstBytes data) {
+    state.hasher.update(data);
+    state.summer.update(data);
   });
-  if (!read) return unreadable(now.digest, read.error());
+  if (!read) return unreadable(state.digest, read.error());
   if (!*read) return false;
-  HANSA_CHECK(take_hashed(now));
+  HANSA_CHECK(finish_scrub(state));
   return true;
 }
 
-Result<void> Store::take_hashed(Scrubbing& now) {
-  const Hashed hashed{.sound = now.hasher.digest() == now.digest, .size = now.at, .sums = now.summer.sums()};
+Result<void> Store::finish_scrub(Scrubbing& state) {
+  const Hashed hashed{.valid = state.hasher.digest() == state.digest, .size = state.at, .sums = state.summer.sums()};
   bool moved = false;
   {
-    const MutexLock guard(lock_of(now.digest));
+    const MutexLock guard(lock_of(state.digest));
     const bool replaced = [&] {
       const MutexLock inner(mutex_);
-      if (hashed.sound) unreadable_.erase(now.digest);
-      return now.replaced;
+      if (hashed.valid) unreadable_.erase(state.digest);
+      return state.replaced;
     }();
-    // What has the name by now was pushed or put back meanwhile, or there is nothing any more.
-    if (replaced || !disk_.info(layout_.file(now.digest))) return {};
-    if (hashed.sound) {
-      believe(now.digest);
-      const auto mended = mend_sidecar_locked(now.digest, hashed);
-      if (!mended) {
-        log_.warn("cannot write the checksums of a blob",
-                  {{"digest", now.digest.text()}, {"error", mended.error().message}});
+    // The result is obsolete if the file was pushed again, restored or removed in the meantime.
+    if (replaced || !disk_.info(paths_.file(state.digest))) return {};
+    if (hashed.valid) {
+      mark_trusted(state.digest);
+      const auto repaired = repair_sidecar_locked(state.digest, hashed);
+      if (!repaired) {
+        log_.warn("failed to write blob checksums",
+                  {{"digest", state.digest.text()}, {"error", repaired.error().message}});
       }
       return {};
     }
-    HANSA_TRY(moved, quarantine_locked(now.digest));
+    HANSA_TRY(moved, quarantine_locked(state.digest));
   }
   if (!moved) return {};
-  if (options_.on_corrupt) options_.on_corrupt(now.digest);
+  if (options_.on_corrupt) options_.on_corrupt(state.digest);
   return make_error(ErrorCode::corrupt, Subject::blob,
-                    "the stored bytes of " + now.digest.text() + " are damaged; push the blob again to heal it");
+                    "the stored bytes of " + state.digest.text() + " are damaged; push the blob again to repair it");
 }
 
 // REQUIRES: the digest's lock is held.
@@ -123,34 +122,34 @@ Result<Store::Hashed> Store::hash_file(io::File& file, const oci::Digest& digest
     hashed.size += data.size();
   });
   if (!read) return unreadable(digest, read.error());
-  hashed.sound = hasher.digest() == digest;
+  hashed.valid = hasher.digest() == digest;
   hashed.sums = summer.sums();
   return hashed;
 }
 
-// The bytes are sound, so sums that differ are not.
-Result<void> Store::mend_sidecar_locked(const oci::Digest& digest, const Hashed& hashed) {
+// The content matches its digest, so stored checksums that differ are wrong.
+Result<void> Store::repair_sidecar_locked(const oci::Digest& digest, const Hashed& hashed) {
   if (!has_sidecar(hashed.size) || read_sidecar(digest, hashed.size) == hashed.sums) return {};
-  log_.warn("the checksums of a blob were missing or damaged and are made anew", {{"digest", digest.text()}});
+  log_.warn("rebuilding missing or damaged blob checksums", {{"digest", digest.text()}});
   open_blobs_.drop(digest);
-  return write_sidecar(layout_.sidecar(digest), digest, hashed.size, hashed.sums);
+  return write_sidecar(paths_.sidecar(digest), digest, hashed.size, hashed.sums);
 }
 
-// ---- what readers meet ------------------------------------------------------------------------------------------
+// ---- errors found by readers ------------------------------------------------------------------------------------
 
-// The file is hashed whole, once for all who ask meanwhile.
-io::Task<Result<void>> Store::examine(oci::Digest digest) {
+// Hashes the whole file. Concurrent callers share one pass.
+io::Task<Result<void>> Store::hash_shared(oci::Digest digest) {
   io::TaskContext& context = co_await io::current_context();
   while (!context.cancelled()) {
     const bool first = [&] {
       const MutexLock guard(mutex_);
-      return examined_.try_emplace(digest).second;
+      return hash_waiters_.try_emplace(digest).second;
     }();
     if (first) {
       auto outcome = co_await scrub_on(io::Pool::disk, digest);
       const auto waiting = [&] {
         const MutexLock guard(mutex_);
-        return std::move(examined_.extract(digest).mapped());
+        return std::move(hash_waiters_.extract(digest).mapped());
       }();
       for (const auto& one : waiting) one.complete(outcome);
       co_return outcome;
@@ -158,52 +157,54 @@ io::Task<Result<void>> Store::examine(oci::Digest digest) {
     const Result<void> ended = make_error(ErrorCode::cancelled, "cancelled while another request hashed a blob");
     auto wait = io::wait_for<Result<void>>([&](io::Completion<Result<void>> completion) -> io::Work {
       const MutexLock guard(mutex_);
-      const auto under_way = examined_.find(digest);
-      if (under_way == examined_.end()) completion.complete(ended);
-      if (under_way != examined_.end()) under_way->second.push_back(completion);
+      const auto under_way = hash_waiters_.find(digest);
+      if (under_way == hash_waiters_.end()) completion.complete(ended);
+      if (under_way != hash_waiters_.end()) under_way->second.push_back(completion);
       return [completion, ended] { completion.complete(ended); };
     });
     auto outcome = co_await wait;
-    // The other's client may have left before the end: then somebody else begins.
+    // If the request that was hashing the file was cancelled, one of the waiters starts over.
     if (outcome || outcome.error().code != ErrorCode::cancelled) co_return outcome;
   }
   co_return make_error(ErrorCode::cancelled, "cancelled while a blob was hashed");
 }
 
-// The reader's own file may have been replaced since it was opened.
+// Reads the range from the current file, because the reader's file may have been replaced since it was opened.
 bool Store::is_still_unreadable(const oci::Digest& digest, Part part) {
-  const auto file = disk_.open(layout_.file(digest), io::OpenMode::read);
+  const auto file = disk_.open(paths_.file(digest), io::OpenMode::read);
   if (!file) return false;
-  // Whole chunks, as they were checked.
+  // Round to whole chunks, as verification does.
   const std::uint64_t from = part.offset / chunk_size * chunk_size;
   const std::uint64_t end = (part.offset + part.length + chunk_size - 1) / chunk_size * chunk_size;
   const auto read = read_part(**file, from, end, [](ConstBytes) {});
   return !read && read.error().code == ErrorCode::io;
 }
 
-io::Task<void> Store::look_into(oci::Digest digest, ErrorCode error, Part part) {
+io::Task<void> Store::handle_read_error(oci::Digest digest, ErrorCode error, Part part) {
   if (error == ErrorCode::io) {
-    auto look = [this, &digest, part] { return is_still_unreadable(digest, part); };
-    if (co_await io::blocking(io::Pool::disk, std::move(look))) note_unreadable(digest);
+    auto check = [this, &digest, part] { return is_still_unreadable(digest, part); };
+    if (co_await io::blocking(io::Pool::disk, std::move(check))) note_unreadable(digest);
   }
   if (error != ErrorCode::corrupt) co_return;
-  // What is known of its chunks may be wrong itself.
+  // The cached checksums may themselves be wrong.
   open_blobs_.drop(digest);
-  const auto examined = co_await examine(digest);
-  if (examined || examined.error().code == ErrorCode::corrupt || examined.error().code == ErrorCode::cancelled) {
+  const auto hashed_result = co_await hash_shared(digest);
+  if (hashed_result || hashed_result.error().code == ErrorCode::corrupt ||
+      hashed_result.error().code == ErrorCode::cancelled) {
     co_return;
   }
-  log_.error("a damaged blob could not be put away", {{"digest", digest.text()}, {"error", examined.error().message}});
+  log_.error("failed to quarantine corrupt blob",
+             {{"digest", digest.text()}, {"error", hashed_result.error().message}});
 }
 
-// A read that failed is no damage: the file may be sound, so it stays and is read again for whoever asks. But it is no
-// copy that anybody may count on.
+// A read error does not prove corruption, so the file stays and later reads try it again. However, it no longer counts
+// as a replica.
 void Store::note_unreadable(const oci::Digest& digest) {
   {
     const MutexLock guard(mutex_);
     if (unreadable_.size() >= max_unreadable || !unreadable_.insert(digest).second) return;
   }
-  log_.error("the disk gives errors for a blob; push it again to heal it", {{"digest", digest.text()}});
+  log_.error("failed to read blob from disk; push it again to repair it", {{"digest", digest.text()}});
   if (options_.on_corrupt) options_.on_corrupt(digest);
 }
 

@@ -8,16 +8,16 @@
 namespace hansa::blob::disk {
 namespace {
 
-constexpr std::string_view put_prefix = "put_";  // staged names of put(); not sessions
+constexpr std::string_view put_prefix = "put_";  // Prefix of the staging files of put(), which are not upload sessions.
 
-constexpr std::size_t max_believed = 1'000'000;  // of more, each is hashed for each receipt
+constexpr std::size_t max_trusted = 1'000'000;  // Blobs beyond this limit are hashed for every receipt.
 
 Error no_blob(const oci::Digest& digest) {
-  return make_error(ErrorCode::not_found, Subject::blob, "no file of " + digest.text() + " is here");
+  return make_error(ErrorCode::not_found, Subject::blob, "blob " + digest.text() + " is not stored on this node");
 }
 
-Error no_staging_id(const std::string& id) {
-  return make_error(ErrorCode::invalid, Subject::upload, "not an upload's id: " + id);
+Error invalid_staging_id(const std::string& id) {
+  return make_error(ErrorCode::invalid, Subject::upload, "invalid upload id: " + id);
 }
 
 Result<void> check_digest(const oci::Digest& actual, const oci::Digest& expected) {
@@ -36,14 +36,16 @@ class Reader final : public BlobReader {
   io::Task<Result<void>> verify(std::uint64_t offset, std::uint64_t length) override {
     if (is_verified(offset, length)) co_return Result<void>{};
     auto work = [this, offset, length] { return store_.verify_now(*blob_, offset, length); };
-    auto sound = co_await io::blocking(io::Pool::disk, std::move(work));
-    if (!sound) co_await store_.look_into(blob_->digest(), sound.error().code, {.offset = offset, .length = length});
-    co_return sound;
+    auto valid = co_await io::blocking(io::Pool::disk, std::move(work));
+    if (!valid)
+      co_await store_.handle_read_error(blob_->digest(), valid.error().code, {.offset = offset, .length = length});
+    co_return valid;
   }
   io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
     auto work = [this, offset, out] { return store_.read_now(*blob_, offset, out); };
     auto got = co_await io::blocking(io::Pool::disk, std::move(work));
-    if (!got) co_await store_.look_into(blob_->digest(), got.error().code, {.offset = offset, .length = out.size()});
+    if (!got)
+      co_await store_.handle_read_error(blob_->digest(), got.error().code, {.offset = offset, .length = out.size()});
     co_return got;
   }
   int descriptor() const override { return blob_->file().descriptor(); }
@@ -57,27 +59,28 @@ class Reader final : public BlobReader {
 
 Result<std::unique_ptr<DiskBlobStore>> DiskBlobStore::open(io::Disk& disk, io::Clock& clock, io::Random& random,
                                                            Logger& log, DiskStoreOptions options) {
-  HANSA_ASSERT(options.current_tick != nullptr, "receipts need the tick of the node's view");
+  HANSA_ASSERT(options.current_tick != nullptr, "DiskStoreOptions::current_tick is required");
   auto store = std::make_unique<Store>(disk, clock, random, log, std::move(options));
   HANSA_CHECK(store->prepare());
   return std::unique_ptr<DiskBlobStore>(std::move(store));
 }
 
 Result<void> Store::prepare() {
-  for (const auto algorithm : all_algorithms) HANSA_CHECK(disk_.make_directories(layout_.algorithm_directory(algorithm)));
-  for (const auto& directory : {layout_.staging(), layout_.trash(), layout_.quarantine()}) {
+  for (const auto algorithm : all_algorithms)
+    HANSA_CHECK(disk_.make_directories(paths_.algorithm_directory(algorithm)));
+  for (const auto& directory : {paths_.staging(), paths_.trash(), paths_.quarantine()}) {
     HANSA_CHECK(disk_.make_directories(directory));
   }
-  // A process that was killed may have made them and not synced them.
+  // A killed process may have created these directories without syncing them.
   HANSA_CHECK(disk_.sync_directory(options_.root));
-  HANSA_CHECK(disk_.sync_directory(layout_.blobs()));
+  HANSA_CHECK(disk_.sync_directory(paths_.blobs()));
   for (const auto algorithm : all_algorithms) HANSA_CHECK(find_directories(algorithm));
-  HANSA_TRY(const auto entries, disk_.list(layout_.staging()));
+  HANSA_TRY(const auto entries, disk_.list(paths_.staging()));
   for (const auto& entry : entries) {
-    // Sidecars and small puts that a crash interrupted; sessions stay, and so does what is not of this store: in a root
-    // directory of zot, staging/ may hold repositories.
-    const bool left = entry.name.starts_with(put_prefix) || entry.name.ends_with(".crc");
-    if (left && !entry.directory) HANSA_CHECK(disk_.remove(layout_.staged(entry.name)));
+    // Remove sidecars and put() files left by a crash. Keep upload sessions and unknown entries: in a root directory
+    // taken over from zot, staging/ may contain repositories.
+    const bool leftover = entry.name.starts_with(put_prefix) || entry.name.ends_with(".crc");
+    if (leftover && !entry.directory) HANSA_CHECK(disk_.remove(paths_.staged(entry.name)));
   }
   return {};
 }
@@ -85,8 +88,8 @@ Result<void> Store::prepare() {
 // ---- reading ----------------------------------------------------------------------------------------------------
 
 io::Task<Result<BlobInfo>> Store::stat(oci::Digest digest) {
-  const std::string directory = layout_.directory(digest);
-  bool durable = false;  // its name, if it has one
+  const std::string directory = paths_.directory(digest);
+  bool durable = false;  // True if the directory's entries are known to be durable.
   {
     const MutexLock guard(mutex_);
     if (unreadable_.contains(digest) || undurable_.contains(digest)) co_return no_blob(digest);
@@ -94,16 +97,16 @@ io::Task<Result<BlobInfo>> Store::stat(oci::Digest digest) {
   }
   if (auto known = durable ? open_blobs_.find(digest) : nullptr) co_return BlobInfo{.size = known->size()};
   auto work = [this, digest]() -> Result<BlobInfo> {
-    auto info = disk_.info(layout_.file(digest));
+    auto info = disk_.info(paths_.file(digest));
     if (info) {
-      // It may be on its way: in, with a name that is not durable yet, or out, by a sweep that looked at what is named
-      // before the caller did. Who finds nothing waits for nobody.
+      // Wait for a concurrent install, whose rename may not be durable yet, or a sweep that checked the references
+      // before the caller did. A miss does not need the lock.
       const MutexLock guard(lock_of(digest));
-      info = disk_.info(layout_.file(digest));
+      info = disk_.info(paths_.file(digest));
     }
     if (!info && info.error().code == ErrorCode::not_found) return no_blob(digest);
     if (!info) return info.error();
-    // A process that was killed may not have synced the name, and whoever asks may tell the cluster of this copy.
+    // A killed process may not have synced the directory, and the caller may report this replica to the cluster.
     HANSA_CHECK(sync_directory(digest));
     return BlobInfo{.size = info->size};
   };
@@ -113,22 +116,22 @@ io::Task<Result<BlobInfo>> Store::stat(oci::Digest digest) {
 io::Task<Result<std::shared_ptr<BlobReader>>> Store::open(oci::Digest digest) {
   auto blob = open_blobs_.find(digest);
   if (!blob) {
-    auto work = [this, digest] { return open_now(digest, Unsummed::hash_small); };
+    auto work = [this, digest] { return open_now(digest, MissingSums::hash_small); };
     HANSA_CO_TRY(blob, co_await io::blocking(io::Pool::disk, std::move(work)));
   }
   if (!blob) {
-    HANSA_CO_CHECK(co_await examine(digest));
-    // Where its sums could not be written it is hashed once more, for each opening.
-    auto work = [this, digest] { return open_now(digest, Unsummed::hash); };
+    HANSA_CO_CHECK(co_await hash_shared(digest));
+    // If the checksums could not be written, this hashes the blob again, on every open.
+    auto work = [this, digest] { return open_now(digest, MissingSums::hash); };
     HANSA_CO_TRY(blob, co_await io::blocking(io::Pool::disk, std::move(work)));
   }
   co_return std::shared_ptr<BlobReader>(std::make_shared<Reader>(*this, std::move(blob)));
 }
 
-Result<std::shared_ptr<OpenBlob>> Store::open_now(const oci::Digest& digest, Unsummed unsummed) {
+Result<std::shared_ptr<OpenBlob>> Store::open_now(const oci::Digest& digest, MissingSums missing_sums) {
   auto opened = [&] {
     const MutexLock guard(lock_of(digest));
-    return open_locked(digest, unsummed);
+    return open_locked(digest, missing_sums);
   }();
   if (opened) return opened;
   const Error& error = opened.error();
@@ -137,15 +140,15 @@ Result<std::shared_ptr<OpenBlob>> Store::open_now(const oci::Digest& digest, Uns
   return opened;
 }
 
-Result<std::shared_ptr<OpenBlob>> Store::open_locked(const oci::Digest& digest, Unsummed unsummed) {
-  if (auto known = open_blobs_.find(digest)) return known;  // someone else was faster
-  auto file = disk_.open(layout_.file(digest), io::OpenMode::read);
+Result<std::shared_ptr<OpenBlob>> Store::open_locked(const oci::Digest& digest, MissingSums missing_sums) {
+  if (auto known = open_blobs_.find(digest)) return known;  // Another thread opened it first.
+  auto file = disk_.open(paths_.file(digest), io::OpenMode::read);
   if (!file && file.error().code == ErrorCode::not_found) return no_blob(digest);
   if (!file) return unreadable(digest, file.error());
   const auto size = (*file)->size();
   if (!size) return unreadable(digest, size.error());
   auto sums = has_sidecar(*size) ? read_sidecar(digest, *size) : std::nullopt;
-  if (!sums && unsummed == Unsummed::hash_small && *size > max_piece) return std::shared_ptr<OpenBlob>();
+  if (!sums && missing_sums == MissingSums::hash_small && *size > max_piece) return std::shared_ptr<OpenBlob>();
   if (!sums) return rebuild_locked(digest, std::move(*file));
   auto blob = std::make_shared<OpenBlob>(digest, std::move(*file), *size, std::move(*sums));
   open_blobs_.insert(blob);
@@ -153,26 +156,26 @@ Result<std::shared_ptr<OpenBlob>> Store::open_locked(const oci::Digest& digest, 
 }
 
 std::optional<ChunkSums> Store::read_sidecar(const oci::Digest& digest, std::uint64_t size) {
-  const auto file = disk_.open(layout_.sidecar(digest), io::OpenMode::read);
+  const auto file = disk_.open(paths_.sidecar(digest), io::OpenMode::read);
   if (!file) return std::nullopt;
-  // One byte more than a sound one has, so that a longer file shows.
+  // Read one extra byte to detect a file that is too long.
   std::vector<std::byte> bytes(sidecar_size(size) + 1);
   const auto got = (*file)->read(0, bytes);
   if (!got) return std::nullopt;
   return decode_sidecar(Bytes(bytes).first(*got), digest, size);
 }
 
-// No sound sidecar, or none at all: the bytes are believed only after they were hashed whole.
+// Without a valid sidecar, the content is trusted only after the whole file has been hashed.
 Result<std::shared_ptr<OpenBlob>> Store::rebuild_locked(const oci::Digest& digest, std::unique_ptr<io::File> file) {
   HANSA_TRY(const auto hashed, hash_file(*file, digest));
-  if (!hashed.sound) {
+  if (!hashed.valid) {
     HANSA_TRY(const bool moved, quarantine_locked(digest));
     return make_error(ErrorCode::corrupt, Subject::blob,
-                      "the stored bytes of " + digest.text() + " are damaged" + (moved ? " and were put away" : "") +
-                          "; push the blob again to heal it");
+                      "the stored bytes of " + digest.text() + " are damaged" + (moved ? " and were quarantined" : "") +
+                          "; push the blob again to repair it");
   }
-  if (auto written = write_sidecar(layout_.sidecar(digest), digest, hashed.size, hashed.sums); !written) {
-    log_.warn("cannot write the checksums of a blob", {{"digest", digest.text()}, {"error", written.error().message}});
+  if (auto written = write_sidecar(paths_.sidecar(digest), digest, hashed.size, hashed.sums); !written) {
+    log_.warn("failed to write blob checksums", {{"digest", digest.text()}, {"error", written.error().message}});
   }
   {
     const MutexLock guard(mutex_);
@@ -196,16 +199,16 @@ Result<std::size_t> Store::read_now(OpenBlob& blob, std::uint64_t offset, Bytes 
 
 io::Task<Result<std::shared_ptr<StagedBlob>>> Store::create_staged(std::string id, oci::Algorithm algorithm) {
   auto work = [this, &id, algorithm]() -> Result<std::shared_ptr<StagedBlob>> {
-    if (!is_staging_id(id)) return no_staging_id(id);
-    HANSA_TRY(auto file, disk_.open(layout_.staged(id), io::OpenMode::create_new));
-    return std::make_shared<DiskStaged>(id, layout_.staged(id), std::move(file), algorithm, headroom_);
+    if (!is_staging_id(id)) return invalid_staging_id(id);
+    HANSA_TRY(auto file, disk_.open(paths_.staged(id), io::OpenMode::create_new));
+    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(file), algorithm, headroom_);
   };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
 
 io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reserve_staged(std::string id, oci::Algorithm algorithm) {
-  if (!is_staging_id(id)) co_return no_staging_id(id);
-  auto staged = std::make_shared<DiskStaged>(id, layout_.staged(id), nullptr, algorithm, headroom_);
+  if (!is_staging_id(id)) co_return invalid_staging_id(id);
+  auto staged = std::make_shared<DiskStaged>(id, paths_.staged(id), nullptr, algorithm, headroom_);
   staged->make_file_later(disk_);
   co_return std::shared_ptr<StagedBlob>(std::move(staged));
 }
@@ -213,12 +216,12 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reserve_staged(std::string 
 io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reopen_staged(std::string id, oci::Algorithm algorithm) {
   auto open = [this, &id, algorithm]() -> Result<std::shared_ptr<DiskStaged>> {
     if (!is_staging_id(id)) return make_error(ErrorCode::not_found, Subject::upload, "no such upload");
-    auto file = disk_.open(layout_.staged(id), io::OpenMode::write);
+    auto file = disk_.open(paths_.staged(id), io::OpenMode::write);
     if (!file && file.error().code == ErrorCode::not_found) {
       return make_error(ErrorCode::not_found, Subject::upload, "no such upload");
     }
     if (!file) return file.error();
-    return std::make_shared<DiskStaged>(id, layout_.staged(id), std::move(*file), algorithm, headroom_);
+    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(*file), algorithm, headroom_);
   };
   HANSA_CO_TRY(auto staged, co_await io::blocking(io::Pool::disk, std::move(open)));
   auto rehash = [&staged] { return staged->rehash_piece(); };
@@ -229,7 +232,7 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reopen_staged(std::string i
 io::Task<Result<std::shared_ptr<StagedReader>>> Store::read_staged(std::string id) {
   auto work = [this, &id]() -> Result<std::shared_ptr<StagedReader>> {
     if (!is_staging_id(id)) return make_error(ErrorCode::not_found, Subject::upload, "no such upload");
-    auto file = disk_.open(layout_.staged(id), io::OpenMode::read);
+    auto file = disk_.open(paths_.staged(id), io::OpenMode::read);
     if (!file && file.error().code == ErrorCode::not_found) {
       return make_error(ErrorCode::not_found, Subject::upload, "no such upload");
     }
@@ -246,7 +249,7 @@ io::Task<Result<void>> Store::discard_staged(std::string id) {
 
 Result<void> Store::discard_now(const std::string& id) {
   if (!is_staging_id(id)) return {};
-  for (const auto& path : {layout_.staged_sidecar(id), layout_.staged(id)}) {
+  for (const auto& path : {paths_.staged_sidecar(id), paths_.staged(id)}) {
     auto removed = disk_.remove(path);
     if (!removed && removed.error().code != ErrorCode::not_found) return removed.error();
   }
@@ -255,7 +258,7 @@ Result<void> Store::discard_now(const std::string& id) {
 
 io::Task<Result<std::vector<std::string>>> Store::list_staged() {
   auto work = [this]() -> Result<std::vector<std::string>> {
-    HANSA_TRY(const auto entries, disk_.list(layout_.staging()));
+    HANSA_TRY(const auto entries, disk_.list(paths_.staging()));
     std::vector<std::string> ids;
     for (const auto& entry : entries) {
       const bool staged = !entry.directory && is_staging_id(entry.name);
@@ -268,7 +271,7 @@ io::Task<Result<std::vector<std::string>>> Store::list_staged() {
 
 // ---- making durable ---------------------------------------------------------------------------------------------
 
-io::Task<Result<Receipt>> Store::finish(std::shared_ptr<StagedBlob> staged, oci::Digest expected) {
+io::Task<Result<DurabilityReceipt>> Store::finish(std::shared_ptr<StagedBlob> staged, oci::Digest expected) {
   auto& file = static_cast<DiskStaged&>(*staged);
   oci::Digest actual;
   if (file.algorithm() == expected.algorithm()) {
@@ -281,12 +284,12 @@ io::Task<Result<Receipt>> Store::finish(std::shared_ptr<StagedBlob> staged, oci:
   co_return co_await io::blocking(io::Pool::sync, std::move(work));
 }
 
-io::Task<Result<Receipt>> Store::finish_with(std::shared_ptr<StagedBlob> staged, std::string last,
-                                             oci::Digest expected) {
+io::Task<Result<DurabilityReceipt>> Store::finish_with(std::shared_ptr<StagedBlob> staged, std::string last,
+                                                       oci::Digest expected) {
   if (staged->algorithm() != expected.algorithm()) {
     co_return co_await BlobStore::finish_with(std::move(staged), std::move(last), std::move(expected));
   }
-  auto work = [this, &file = static_cast<DiskStaged&>(*staged), &last, &expected]() -> Result<Receipt> {
+  auto work = [this, &file = static_cast<DiskStaged&>(*staged), &last, &expected]() -> Result<DurabilityReceipt> {
     HANSA_CHECK(file.append_now(as_bytes(last)));
     HANSA_CHECK(check_digest(file.digest(), expected));
     return install(file, expected);
@@ -302,71 +305,71 @@ io::Task<Result<oci::Digest>> Store::digest_of(DiskStaged& staged, oci::Algorith
   co_return hasher.digest();
 }
 
-io::Task<Result<Receipt>> Store::put(oci::Digest digest, std::string content) {
+io::Task<Result<DurabilityReceipt>> Store::put(oci::Digest digest, std::string content) {
   auto work = [this, &digest, &content] { return put_now(digest, content); };
   co_return co_await io::blocking(io::Pool::sync, std::move(work));
 }
 
-Result<Receipt> Store::put_now(const oci::Digest& digest, const std::string& content) {
+Result<DurabilityReceipt> Store::put_now(const oci::Digest& digest, const std::string& content) {
   const oci::Digest actual = oci::Digest::compute(digest.algorithm(), as_bytes(content));
   if (actual != digest) {
     return make_error(ErrorCode::invalid, Subject::digest,
                       "the content has the digest " + actual.text() + ", not " + digest.text());
   }
   const std::string id = std::string(put_prefix) + random_.hex(16);
-  HANSA_TRY(auto file, disk_.open(layout_.staged(id), io::OpenMode::create_new));
-  DiskStaged staged(id, layout_.staged(id), std::move(file), digest.algorithm(), headroom_);
+  HANSA_TRY(auto file, disk_.open(paths_.staged(id), io::OpenMode::create_new));
+  DiskStaged staged(id, paths_.staged(id), std::move(file), digest.algorithm(), headroom_);
   auto done = staged.append_now(as_bytes(content));
-  Result<Receipt> receipt = done ? install(staged, digest) : Result<Receipt>(done.error());
+  Result<DurabilityReceipt> receipt = done ? install(staged, digest) : Result<DurabilityReceipt>(done.error());
   if (!receipt) {
-    if (auto discarded = discard_now(id); !discarded) {  // removed at the next start
-      log_.warn("cannot remove what a failed write left", {{"error", discarded.error().message}});
+    if (auto discarded = discard_now(id); !discarded) {  // On failure, the next start removes the file.
+      log_.warn("failed to remove leftover staging file", {{"error", discarded.error().message}});
     }
   }
   return receipt;
 }
 
-bool Store::is_believed(const oci::Digest& digest) {
+bool Store::is_trusted(const oci::Digest& digest) {
   if (!unchecked_) return true;
   const MutexLock guard(mutex_);
-  return believed_.contains(digest);
+  return trusted_.contains(digest);
 }
 
-void Store::believe(const oci::Digest& digest) {
+void Store::mark_trusted(const oci::Digest& digest) {
   if (!unchecked_) return;
   const MutexLock guard(mutex_);
-  if (believed_.size() < max_believed) believed_.insert(digest);
+  if (trusted_.size() < max_trusted) trusted_.insert(digest);
 }
 
-void Store::believe_all() {
+void Store::mark_all_verified() {
   unchecked_ = false;
   const MutexLock guard(mutex_);
-  believed_.clear();
+  trusted_.clear();
 }
 
-io::Task<Result<Receipt>> Store::renew_receipt(oci::Digest digest) {
-  if (!is_believed(digest)) {
-    auto sound = co_await scrub_on(io::Pool::disk, digest);
-    if (!sound && sound.error().code == ErrorCode::corrupt) co_return no_blob(digest);
-    if (!sound) co_return sound.error();
+io::Task<Result<DurabilityReceipt>> Store::renew_receipt(oci::Digest digest) {
+  if (!is_trusted(digest)) {
+    auto valid = co_await scrub_on(io::Pool::disk, digest);
+    if (!valid && valid.error().code == ErrorCode::corrupt) co_return no_blob(digest);
+    if (!valid) co_return valid.error();
   }
   auto work = [this, digest] { return renew_now(digest); };
   co_return co_await io::blocking(io::Pool::sync, std::move(work));
 }
 
-Result<Receipt> Store::renew_now(const oci::Digest& digest) {
+Result<DurabilityReceipt> Store::renew_now(const oci::Digest& digest) {
   const MutexLock guard(lock_of(digest));
-  auto info = disk_.info(layout_.file(digest));
+  auto info = disk_.info(paths_.file(digest));
   if (!info && info.error().code == ErrorCode::not_found) return no_blob(digest);
   if (!info) return info.error();
   if (is_unreadable(digest)) return no_blob(digest);
-  // The file was fsynced before it got this name, but a process that was killed may not have synced the name.
+  // The file was fsynced before its rename, but a killed process may not have synced the directory.
   HANSA_CHECK(sync_directory(digest));
   {
     const MutexLock inner(mutex_);
     if (undurable_.contains(digest)) {
       return make_error(ErrorCode::io, Subject::blob,
-                        "the name of " + digest.text() + " could not be made durable; push the blob again");
+                        "the directory entry of " + digest.text() + " could not be made durable; push the blob again");
     }
   }
   return receipt_locked(digest);

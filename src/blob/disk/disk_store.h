@@ -1,17 +1,17 @@
-// DiskBlobStore: BlobStore on a local disk (P1, P4).
+// A BlobStore on a local disk (P1, P4). The root directory contains:
 //
-//   blobs/<algorithm>/<2 hex>/<hex>       the bytes; a name appears only by rename of a verified, fsynced file
-//   blobs/<algorithm>/<2 hex>/<hex>.crc   CRC32C per 64 KiB (sidecar.h)
-//   staging/<id>                          uploads under way; survive a restart
-//   trash/<tick>-<algorithm>-<hex>        swept; unlinked a tick later
-//   quarantine/<algorithm>-<hex>-<nonce>  damaged; never served, kept up to max_quarantined
+//   blobs/<algorithm>/<2 hex>/<hex>       blob content, created only by renaming a verified, fsynced file
+//   blobs/<algorithm>/<2 hex>/<hex>.crc   a CRC32C per 64 KiB (sidecar.h)
+//   staging/<id>                          unfinished uploads, which survive a restart
+//   trash/<tick>-<algorithm>-<hex>        swept blobs, deleted two ticks later
+//   quarantine/<algorithm>-<hex>-<nonce>  corrupt files, which are never served
 //
-// A crash at any point leaves a blob whole or absent; its sums whole or made anew at the next open(), after the bytes
-// were hashed. A failed fsync gives up the file and the upload (P1); any other failure of finish() leaves the upload as
-// it was, so that it may be tried again. A full disk is out_of_space and loses nothing. open() of a blob that is open
-// already answers on the caller's thread; at most `open_blobs` files are kept so.
+// After a crash, a blob is either complete or absent. Missing or damaged checksums are rebuilt by hashing the blob when
+// it is next opened. A failed fsync abandons the file and the upload (P1). Any other failure of finish() leaves the
+// upload unchanged, so it can be retried. A full disk causes ErrorCode::out_of_space and loses no data. Opening a blob
+// that is in the cache of open files completes on the caller's thread.
 //
-// The disk, clock, random source and logger outlive the store; the store outlives its readers and staged blobs.
+// The disk, clock, random source and logger must outlive the store, which must outlive its readers and staged blobs.
 #pragma once
 
 #include <cstdint>
@@ -28,38 +28,39 @@
 namespace hansa::blob::disk {
 
 struct DiskStoreOptions {
-  std::string root;  // absolute, exists
-  std::string node;  // for receipts
+  std::string root;  // Absolute path of an existing directory.
+  std::string node;  // Node and disk ids for receipts.
   std::string disk;
-  io::Duration verify_every = std::chrono::hours(24);  // 0: every read is checked
-  std::size_t open_blobs = 1024;                       // files kept open, with what is known of their chunks
-  std::size_t chunk_memory = 32 * 1024 * 1024;         // bytes for what is known of chunks, over all open blobs
-  // Nobody knows what the files here are (a disk that was restored or copied, H4): until believe_all() a file that was
-  // here at the start gives a receipt only once it was hashed.
+  // How long a verified chunk is trusted. Zero verifies every read.
+  io::Duration verify_every = std::chrono::hours(24);
+  std::size_t open_blobs = 1024;                // Maximum number of files in the cache of open blobs.
+  std::size_t chunk_memory = 32 * 1024 * 1024;  // Maximum bytes of per-chunk state in that cache.
+  // Set this if the existing files cannot be trusted, as on a restored or copied disk (H4). Until mark_all_verified(),
+  // such a file is hashed before it gets a receipt.
   bool unchecked = false;
-  // Bytes of the disk that uploads leave to the metadata (headroom.h): below it they get out_of_space.
+  // Bytes kept free for metadata (headroom.h). With less free space, uploads fail with ErrorCode::out_of_space.
   std::uint64_t headroom = 32 * MiB;
-  // Damaged files that are kept for whoever wants to look at them; further ones are deleted. 0: all are kept, as they
-  // may be the only copy.
+  // Maximum number of corrupt files kept for inspection; further ones are deleted. Zero keeps all, since they may be
+  // the only replicas.
   std::size_t max_quarantined = 0;
-  // The number of the tick at which the node's view stands now. Thread-safe, cheap.
-  std::function<TickNumber()> current_tick;  // REQUIRED
-  // Told of every blob that was found damaged, after it was moved to the quarantine, and of every one that the disk
-  // gives errors for, which stays where it is. Any thread, with no lock of the store held; may be empty.
+  // Returns the current tick of the node's view. Must be thread-safe and cheap.
+  std::function<TickNumber()> current_tick;  // Required.
+  // Optional. Called after a corrupt blob was quarantined, and for a blob with read errors, which stays in place. Runs
+  // on any thread, with no store lock held.
   std::function<void(const oci::Digest&)> on_corrupt;
 };
 
 class DiskBlobStore : public BlobStore, public BlobMaintenance {
  public:
-  // Makes the directories and removes what an interrupted write left. Blocks; call at start-up.
+  // Creates the directories and removes leftovers of interrupted writes. Blocks; call it during startup.
   static Result<std::unique_ptr<DiskBlobStore>> open(io::Disk& disk, io::Clock& clock, io::Random& random, Logger& log,
                                                      DiskStoreOptions options);
   using BlobStore::open;
-  // Gives every blob, with its checksums, a second name in the store below `root`, durably; returns how many. Nothing
-  // is copied, and what is removed here stays there. What comes or goes meanwhile may be among them or not.
+  // Durably hard-links every blob and its checksums into a store below `root`, and returns the number of blobs. Blobs
+  // that are added or removed during the call may or may not be included.
   virtual io::Task<Result<std::uint64_t>> link_all(std::string root) = 0;
-  // Every file was hashed since the start (scrub()). Any thread.
-  virtual void believe_all() = 0;
+  // Declares that every file has been scrubbed since startup, which ends DiskStoreOptions::unchecked.
+  virtual void mark_all_verified() = 0;
 };
 
 }  // namespace hansa::blob::disk

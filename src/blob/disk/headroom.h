@@ -1,5 +1,7 @@
-// Headroom: the last bytes of a disk, which uploads leave free. Metadata needs them: without a commit nothing can be
-// deleted, no upload expires, and the disk stays full. Thread-safe; blocks for a system call.
+// Keeps uploads from using the last free bytes of a disk. The metadata store needs that space: without commits, nothing
+// can be deleted and no upload expires, so the disk would stay full.
+//
+// Thread safety: thread-safe. check() blocks for one system call.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +14,12 @@ namespace hansa::blob::disk {
 
 class Headroom {
  public:
-  // `bytes` of the disk that `path` lies on, but of a small one no more than a quarter. 0: nothing is kept.
+  // Reserves `bytes`, but at most a quarter, of the disk that contains `path`. Zero reserves nothing.
   Headroom(io::Disk& disk, std::string path, std::uint64_t bytes)
       : disk_(disk), path_(std::move(path)), bytes_(bytes) {}
 
-  // out_of_space unless that and `more` bytes are free. A disk that does not say how full it is refuses by itself.
+  // Fails with ErrorCode::out_of_space unless the reserve plus `more` bytes are free. Succeeds if the free space is
+  // unknown, since a write to a full disk fails anyway.
   Result<void> check(std::uint64_t more = 0) const;
 
  private:

@@ -1,5 +1,4 @@
-// What upkeep does with the store: lists, sweeps, the trash. What is wrong with one file or directory is logged and does
-// not keep the others from it.
+// Listing, sweeping and the trash. An error on one file or directory is logged and does not stop work on the others.
 #include <algorithm>
 #include <set>
 
@@ -10,20 +9,20 @@
 namespace hansa::blob::disk {
 namespace {
 
-constexpr std::size_t trash_piece = 200;  // files that are unlinked in one go
+constexpr std::size_t trash_piece = 200;  // Files unlinked per blocking call.
 
 }  // namespace
 
 io::Task<Result<std::vector<StoredBlob>>> Store::list(std::optional<oci::Digest> after, std::size_t limit) {
   auto work = [this, &after, limit] { return list_now(after, limit); };
-  co_return co_await io::blocking(io::Pool::upkeep, std::move(work));
+  co_return co_await io::blocking(io::Pool::maintenance, std::move(work));
 }
 
 Result<std::vector<StoredBlob>> Store::list_now(const std::optional<oci::Digest>& after, std::size_t limit) {
   std::vector<StoredBlob> found;
   for (const auto algorithm : all_algorithms) {
     if (after && algorithm < after->algorithm()) continue;
-    HANSA_TRY(const auto directories, disk_.list(layout_.algorithm_directory(algorithm)));
+    HANSA_TRY(const auto directories, disk_.list(paths_.algorithm_directory(algorithm)));
     const bool inside = after && after->algorithm() == algorithm;
     const std::string first = inside ? after->hex().substr(0, 2) : "";
     for (const auto& directory : directories) {
@@ -35,7 +34,7 @@ Result<std::vector<StoredBlob>> Store::list_now(const std::optional<oci::Digest>
   return found;
 }
 
-// Checksums whose blob is gone (a crash or an error came between the two) are of no use and would stay for ever.
+// Removes sidecars that a crash or an error left without a blob. Nothing else would delete them.
 void Store::remove_stray_sidecars(oci::Algorithm algorithm, const std::string& path,
                                   const std::vector<io::DirectoryEntry>& entries) {
   constexpr std::string_view suffix = ".crc";
@@ -46,77 +45,77 @@ void Store::remove_stray_sidecars(oci::Algorithm algorithm, const std::string& p
     const auto digest = oci::Digest::parse(std::string(oci::to_string(algorithm)) + ":" + blob);
     if (!digest) continue;
     const MutexLock guard(lock_of(*digest));
-    if (disk_.info(path + "/" + blob)) continue;  // it came meanwhile
+    if (disk_.info(path + "/" + blob)) continue;  // The blob was stored in the meantime.
     auto removed = disk_.remove(path + "/" + entry.name);
-    if (!removed) log_.debug("a stray checksum file stays", {{"error", removed.error().message}});
+    if (!removed) log_.debug("failed to remove stray checksum file", {{"error", removed.error().message}});
   }
 }
 
-void Store::list_directory(oci::Algorithm algorithm, const std::string& directory, const std::optional<oci::Digest>& after,
-                        std::vector<StoredBlob>& out) {
-  const std::string path = layout_.algorithm_directory(algorithm) + "/" + directory;
+void Store::list_directory(oci::Algorithm algorithm, const std::string& directory,
+                           const std::optional<oci::Digest>& after, std::vector<StoredBlob>& out) {
+  const std::string path = paths_.algorithm_directory(algorithm) + "/" + directory;
   const auto entries = disk_.list(path);
   if (!entries) {
-    log_.error("a directory of blobs cannot be read; nothing in it is collected",
-               {{"path", path}, {"error", entries.error().message}});
+    log_.error("failed to list blob directory; skipping it", {{"path", path}, {"error", entries.error().message}});
     ++unlisted_;
     return;
   }
   remove_stray_sidecars(algorithm, path, *entries);
   for (const auto& entry : *entries) {
     auto digest = oci::Digest::parse(std::string(oci::to_string(algorithm)) + ":" + entry.name);
-    if (!digest || !entry.name.starts_with(directory) || (after && *digest <= *after)) continue;  // sidecars do not parse
+    // Sidecar names do not parse as digests.
+    if (!digest || !entry.name.starts_with(directory) || (after && *digest <= *after)) continue;
     auto info = disk_.info(path + "/" + entry.name);
     if (info) out.push_back({.digest = *digest, .size = info->size});
     if (info || info.error().code == ErrorCode::not_found) continue;
-    log_.error("nothing can be learned of a blob's file", {{"path", path}, {"error", info.error().message}});
+    log_.error("failed to stat blob file", {{"path", path}, {"error", info.error().message}});
     ++unlisted_;
   }
 }
 
 io::Task<std::vector<oci::Digest>> Store::absent(std::vector<oci::Digest> digests) {
   const auto has_file = [this](const oci::Digest& digest) {
-    // A file that the disk tells nothing of is there.
-    const auto info = disk_.info(layout_.file(digest));
+    // If stat fails for another reason, assume that the file exists.
+    const auto info = disk_.info(paths_.file(digest));
     return info || info.error().code != ErrorCode::not_found;
   };
   auto work = [this, &digests, &has_file] {
     std::erase_if(digests, [&](const oci::Digest& digest) {
       if (has_file(digest)) return true;
       const MutexLock guard(lock_of(digest));
-      if (has_file(digest)) return true;  // it came meanwhile
+      if (has_file(digest)) return true;  // The blob was stored in the meantime.
       open_blobs_.drop(digest);
       return false;
     });
   };
-  co_await io::blocking(io::Pool::upkeep, std::move(work));
+  co_await io::blocking(io::Pool::maintenance, std::move(work));
   co_return digests;
 }
 
 io::Task<Result<std::size_t>> Store::sweep(std::vector<oci::Digest> digests,
-                                           std::function<bool(const oci::Digest&)> unnamed) {
-  auto work = [this, &digests, &unnamed] { return sweep_now(digests, unnamed); };
-  co_return co_await io::blocking(io::Pool::upkeep, std::move(work));
+                                           std::function<bool(const oci::Digest&)> is_unreferenced) {
+  auto work = [this, &digests, &is_unreferenced] { return sweep_now(digests, is_unreferenced); };
+  co_return co_await io::blocking(io::Pool::maintenance, std::move(work));
 }
 
-// Millions of files take a disk an hour, and whoever stops the node does not wait for it.
+// Works in pieces and checks for cancellation, because unlinking millions of files can take an hour.
 io::Task<Result<std::size_t>> Store::empty_trash() {
   const io::TaskContext& context = co_await io::current_context();
-  auto look = [this] { return old_trash(); };
-  HANSA_CO_TRY(const auto old, co_await io::blocking(io::Pool::upkeep, std::move(look)));
+  auto list_old = [this] { return old_trash(); };
+  HANSA_CO_TRY(const auto old, co_await io::blocking(io::Pool::maintenance, std::move(list_old)));
   std::size_t count = 0;
   for (std::size_t at = 0; at < old.size() && !context.cancelled(); at += trash_piece) {
     auto work = [this, piece = std::span(old).subspan(at, std::min(trash_piece, old.size() - at))] {
       return unlink_trash(piece);
     };
-    count += co_await io::blocking(io::Pool::upkeep, std::move(work));
+    count += co_await io::blocking(io::Pool::maintenance, std::move(work));
   }
   co_return count;
 }
 
 Result<std::vector<std::string>> Store::old_trash() {
   const TickNumber now = options_.current_tick();
-  HANSA_TRY(const auto entries, disk_.list(layout_.trash()));
+  HANSA_TRY(const auto entries, disk_.list(paths_.trash()));
   std::vector<std::string> old;
   for (const auto& entry : entries) {
     const auto tick = tick_of_trash(entry.name);
@@ -128,20 +127,22 @@ Result<std::vector<std::string>> Store::old_trash() {
 std::size_t Store::unlink_trash(std::span<const std::string> names) {
   std::size_t count = 0;
   for (const std::string& name : names) {
-    const auto removed = disk_.remove(layout_.trash() + "/" + name);
+    const auto removed = disk_.remove(paths_.trash() + "/" + name);
     if (removed) ++count;
-    if (!removed) log_.warn("a file stays in the trash", {{"file", name}, {"error", removed.error().message}});
+    if (!removed)
+      log_.warn("failed to delete file from trash",
+                {{"path", paths_.trash() + "/" + name}, {"error", removed.error().message}});
   }
   return count;
 }
 
 io::Task<Result<std::size_t>> Store::restore_trash() {
   auto work = [this] { return restore_trash_now(); };
-  co_return co_await io::blocking(io::Pool::upkeep, std::move(work));
+  co_return co_await io::blocking(io::Pool::maintenance, std::move(work));
 }
 
 Result<std::size_t> Store::restore_trash_now() {
-  HANSA_TRY(const auto entries, disk_.list(layout_.trash()));
+  HANSA_TRY(const auto entries, disk_.list(paths_.trash()));
   std::set<std::string> directories;
   std::size_t count = 0;
   for (const auto& entry : entries) {
@@ -150,78 +151,78 @@ Result<std::size_t> Store::restore_trash_now() {
     HANSA_TRY(const bool moved, restore_one(entry.name, *digest));
     if (!moved) continue;
     ++count;
-    directories.insert(layout_.directory(*digest));
+    directories.insert(paths_.directory(*digest));
   }
   for (const std::string& directory : directories) HANSA_CHECK(disk_.sync_directory(directory));
-  if (count > 0) HANSA_CHECK(disk_.sync_directory(layout_.trash()));
+  if (count > 0) HANSA_CHECK(disk_.sync_directory(paths_.trash()));
   return count;
 }
 
 Result<bool> Store::restore_one(const std::string& name, const oci::Digest& digest) {
   const MutexLock guard(lock_of(digest));
-  const auto there = disk_.info(layout_.file(digest));
-  if (there) return false;
-  if (there.error().code != ErrorCode::not_found) return there.error();
-  const auto moved = disk_.rename(layout_.trash() + "/" + name, layout_.file(digest));
-  if (!moved && moved.error().code == ErrorCode::not_found) return false;  // unlinked meanwhile
+  const auto existing = disk_.info(paths_.file(digest));
+  if (existing) return false;
+  if (existing.error().code != ErrorCode::not_found) return existing.error();
+  const auto moved = disk_.rename(paths_.trash() + "/" + name, paths_.file(digest));
+  if (!moved && moved.error().code == ErrorCode::not_found) return false;  // Deleted in the meantime.
   if (!moved) return moved.error();
   note_replaced_locked(digest);
-  note_unsynced_name(digest);  // until restore_trash_now() has synced the directory, or whoever needs it before
+  note_unsynced_name(digest);  // Not durable until the directory is next synced.
   receipt_locked(digest);
   return true;
 }
 
 // ---- sweeping ---------------------------------------------------------------------------------------------------
 
-// A file that a crash brings back to its place is swept again; so one sync for all is enough.
+// One fsync per directory is enough, because a file that reappears after a crash is simply swept again.
 Result<std::size_t> Store::sweep_now(const std::vector<oci::Digest>& digests,
-                                     const std::function<bool(const oci::Digest&)>& unnamed) {
+                                     const std::function<bool(const oci::Digest&)>& is_unreferenced) {
   std::size_t count = 0;
   std::set<std::string> directories;
   for (const oci::Digest& digest : digests) {
-    const auto moved = move_to_trash(digest, unnamed);
+    const auto moved = move_to_trash(digest, is_unreferenced);
     if (!moved) {
-      log_.error("a blob that nothing names cannot be moved to the trash",
+      log_.error("failed to move unreferenced blob to trash",
                  {{"digest", digest.text()}, {"error", moved.error().message}});
       continue;
     }
     if (!*moved) continue;
     ++count;
-    directories.insert(layout_.directory(digest));
+    directories.insert(paths_.directory(digest));
   }
-  if (count > 0) HANSA_CHECK(disk_.sync_directory(layout_.trash()));
+  if (count > 0) HANSA_CHECK(disk_.sync_directory(paths_.trash()));
   for (const std::string& directory : directories) HANSA_CHECK(disk_.sync_directory(directory));
   return count;
 }
 
-Result<bool> Store::move_to_trash(const oci::Digest& digest, const std::function<bool(const oci::Digest&)>& unnamed) {
+Result<bool> Store::move_to_trash(const oci::Digest& digest,
+                                  const std::function<bool(const oci::Digest&)>& is_unreferenced) {
   const MutexLock guard(lock_of(digest));
   const TickNumber tick = options_.current_tick();
-  if (mutant(Mutant::sweep_by_wall_clock)) {  // receipts_ holds wall-clock times
+  if (mutant(Mutant::sweep_by_wall_clock)) {  // With this mutant, receipts_ contains wall-clock times.
     const MutexLock inner(mutex_);
     const auto written = receipts_.find(digest);
     const io::WallTime limit = clock_.wall() - std::chrono::seconds(1);
     if (written != receipts_.end() && io::WallTime(io::Duration(written->second)) > limit) return false;
   } else {
     const MutexLock inner(mutex_);
-    // After a restore of the metadata: ticks that were lost come again.
+    // The tick goes backwards when the metadata is restored from a backup.
     started_at_ = std::min(started_at_, tick);
     if (started_at_ + 2 > tick) return false;
     const auto receipt = receipts_.find(digest);
     if (receipt != receipts_.end()) receipt->second = std::min(receipt->second, tick);
     if (receipt != receipts_.end() && receipt->second + 2 > tick) return false;
   }
-  // Before the look at what is named: whoever then learns from the cache that the blob is here did so before it too.
+  // Drop the cache entry first, so that any stat() served from the cache precedes the reference check.
   open_blobs_.drop(digest);
-  // Looks at a view that stands at `tick` or later, so that it shows every commit that a receipt could have led to
-  // (H1).
-  if (!unnamed(digest)) return false;
-  const auto info = disk_.info(layout_.file(digest));
+  // This reads a view at `tick` or later, which includes every commit that an earlier receipt could have allowed (H1).
+  if (!is_unreferenced(digest)) return false;
+  const auto info = disk_.info(paths_.file(digest));
   if (!info && info.error().code == ErrorCode::not_found) return false;
-  // The sums first: a blob without them is hashed when it is opened, sums without a blob would be litter.
-  const auto removed = disk_.remove(layout_.sidecar(digest));
+  // Remove the sidecar first. A blob without one is hashed when opened, whereas a sidecar without a blob is garbage.
+  const auto removed = disk_.remove(paths_.sidecar(digest));
   if (!removed && removed.error().code != ErrorCode::not_found) return removed.error();
-  HANSA_CHECK(disk_.rename(layout_.file(digest), layout_.trashed(digest, tick)));
+  HANSA_CHECK(disk_.rename(paths_.file(digest), paths_.trashed(digest, tick)));
   return true;
 }
 

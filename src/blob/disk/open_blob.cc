@@ -11,7 +11,7 @@
 namespace hansa::blob::disk {
 namespace {
 
-// Boot time, so that a machine that slept for a week checks anew.
+// Uses boot time, which includes suspension, so that a machine that slept for a week verifies again.
 std::uint32_t second_of(io::BootTime now) {
   return static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::seconds>(now.since_boot).count()) + 1;
 }
@@ -42,7 +42,7 @@ bool OpenBlob::fresh(std::size_t chunk, std::uint32_t now, io::Duration every) c
 
 Error OpenBlob::damage() const {
   return make_error(ErrorCode::corrupt, Subject::blob,
-                    "the stored bytes of " + digest_.text() + " are damaged; push the blob again to heal it");
+                    "the stored bytes of " + digest_.text() + " are damaged; push the blob again to repair it");
 }
 
 Result<void> OpenBlob::check(std::size_t chunk, Bytes buffer, std::uint32_t now) {

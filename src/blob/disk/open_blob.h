@@ -1,4 +1,4 @@
-// An open blob file with what this process knows of its chunks, and the bounded cache of them. Private to the store.
+// Open blob files with the verification state of their chunks, and an LRU cache of them. Private to the store.
 #pragma once
 
 #include <atomic>
@@ -7,16 +7,16 @@
 #include <memory>
 #include <unordered_map>
 
+#include "base/mutex.h"
 #include "base/result.h"
 #include "blob/disk/sidecar.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "oci/digest.h"
-#include "base/mutex.h"
 
 namespace hansa::blob::disk {
 
-// Thread-safe; shared by the readers of one blob.
+// An open file shared by all readers of one blob. Ranges are clipped to the blob's size. Thread-safe.
 class OpenBlob {
  public:
   OpenBlob(oci::Digest digest, std::unique_ptr<io::File> file, std::uint64_t size, ChunkSums sums);
@@ -26,14 +26,14 @@ class OpenBlob {
   std::uint64_t size() const { return size_; }
   std::size_t memory() const { return sums_.size() * (sizeof(std::uint32_t) + sizeof(std::atomic<std::uint32_t>)); }
 
-  // Ranges are cut at the blob's end. Whether every chunk of the range was checked within `every` before `now`.
+  // Returns true if every chunk of the range was verified within `every` before `now`.
   bool is_verified(std::uint64_t offset, std::uint64_t length, io::BootTime now, io::Duration every) const;
-  // Reads and checks the chunks of the range that are not. corrupt(blob) for a sum that differs. Blocks.
+  // Verifies the chunks of the range that are due. Fails with ErrorCode::corrupt on a mismatch. Blocks.
   Result<void> verify(std::uint64_t offset, std::uint64_t length, io::BootTime now, io::Duration every);
-  // Fills `out` from chunks that were checked within `every`, or checks the very bytes that it hands out. Fewer than
-  // out.size() only at the end; after an error `out` holds anything. corrupt(blob). Blocks.
+  // Reads into `out`. For a chunk that is due, verifies the same bytes that it returns. Returns fewer than out.size()
+  // bytes only at the end of the blob. Fails with ErrorCode::corrupt on a mismatch, leaving `out` undefined. Blocks.
   Result<std::size_t> read(std::uint64_t offset, Bytes out, io::BootTime now, io::Duration every);
-  // This process hashed the whole file just now.
+  // Marks all chunks as verified. Call this after hashing the whole file.
   void mark_verified(io::BootTime now);
 
  private:
@@ -44,7 +44,7 @@ class OpenBlob {
   Chunks chunks_of(std::uint64_t offset, std::uint64_t length) const;
   std::size_t length_of(std::size_t chunk) const;
   bool fresh(std::size_t chunk, std::uint32_t now, io::Duration every) const;
-  // Reads a whole chunk to the start of `buffer` and checks it.
+  // Reads a whole chunk into `buffer` and verifies it.
   Result<void> check(std::size_t chunk, Bytes buffer, std::uint32_t now);
   Error damage() const;
 
@@ -52,28 +52,28 @@ class OpenBlob {
   std::unique_ptr<io::File> file_;
   std::uint64_t size_;
   ChunkSums sums_;
-  // Second of the last check, counted from 1; 0: never.
+  // Per chunk, the boot time of the last verification in seconds plus one, or 0 if there was none.
   std::unique_ptr<std::atomic<std::uint32_t>[]> checked_;
 };
 
-// The blobs used last. Thread-safe. An entry that is dropped stays open while readers hold it.
+// An LRU cache of open blobs. An evicted blob stays open while readers use it. Thread-safe.
 class OpenBlobs {
  public:
   OpenBlobs(std::size_t max_blobs, std::size_t max_memory) : max_blobs_(max_blobs), max_memory_(max_memory) {}
   std::shared_ptr<OpenBlob> find(const oci::Digest& digest);
-  void insert(std::shared_ptr<OpenBlob> blob);  // replaces
+  void insert(std::shared_ptr<OpenBlob> blob);  // Replaces any entry with the same digest.
   void drop(const oci::Digest& digest);
 
  private:
   using List = std::list<std::shared_ptr<OpenBlob>>;
-  void drop_at(List::iterator at);
+  void drop_at(List::iterator at) HANSA_REQUIRES(mutex_);
 
   std::size_t max_blobs_;
   std::size_t max_memory_;
   Mutex mutex_;
-  List newest_first_;
-  std::unordered_map<oci::Digest, List::iterator> index_;
-  std::size_t memory_ = 0;
+  List newest_first_ HANSA_GUARDED_BY(mutex_);
+  std::unordered_map<oci::Digest, List::iterator> index_ HANSA_GUARDED_BY(mutex_);
+  std::size_t memory_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace hansa::blob::disk

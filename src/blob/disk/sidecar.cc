@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t read_step = MiB;
 
-// Little-endian, as every machine we run on. Changing it needs a new magic.
+// Stored in native byte order, which is little-endian on all supported machines. A format change needs a new magic.
 struct Header {
   char magic[4] = {'H', 'C', 'R', '2'};
   std::uint32_t chunk = chunk_size;
@@ -24,7 +24,7 @@ void append(std::string& out, const T& value) {
   out.append(reinterpret_cast<const char*>(&value), sizeof value);
 }
 
-// So that a file of another blob, sidecar and all, is not taken for this one.
+// Includes the digest, so that another blob's file and sidecar are not accepted for this one.
 std::uint32_t own_sum(const oci::Digest& digest, ConstBytes body) {
   return crc32c(body, crc32c(digest.hash()));
 }
@@ -96,21 +96,21 @@ Result<bool> read_piece(io::File& file, std::uint64_t& at, std::uint64_t end,
 
 void ChunkSummer::update(ConstBytes data) {
   while (!data.empty()) {
-    const std::size_t part = std::min(data.size(), chunk_size - filled_);
+    const std::size_t part = std::min(data.size(), chunk_size - chunk_bytes_);
     current_ = crc32c(data.first(part), current_);
-    filled_ += part;
+    chunk_bytes_ += part;
     data = data.subspan(part);
-    if (filled_ == chunk_size) {
+    if (chunk_bytes_ == chunk_size) {
       full_.push_back(current_);
       current_ = 0;
-      filled_ = 0;
+      chunk_bytes_ = 0;
     }
   }
 }
 
 ChunkSums ChunkSummer::sums() const {
   ChunkSums result = full_;
-  if (filled_ > 0) result.push_back(current_);
+  if (chunk_bytes_ > 0) result.push_back(current_);
   return result;
 }
 

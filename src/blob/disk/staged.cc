@@ -8,7 +8,7 @@
 
 namespace hansa::blob::disk {
 namespace {
-constexpr std::uint64_t writeback_step = 8 * MiB;  // so that the last fsync is short (trap T5)
+constexpr std::uint64_t writeback_step = 8 * MiB;  // Keeps the final fsync short (T5).
 
 // Only for Mutant::hash_state_kept: hash states by path, which survive a simulated restart.
 auto& kept_states() {
@@ -30,11 +30,11 @@ io::Task<Result<void>> DiskStaged::append(ConstBytes data) {
 
 io::Task<Result<void>> DiskStaged::append_direct(ConstBytes data) {
   cached_ = false;
-  auto work = [this, data] { return append_now(data, Way::direct); };
+  auto work = [this, data] { return append_now(data, WriteMode::direct); };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
 
-io::Task<Result<void>> DiskStaged::check_room(std::uint64_t more) {
+io::Task<Result<void>> DiskStaged::check_space(std::uint64_t more) {
   auto work = [this, more] { return headroom_.check(more); };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
@@ -52,11 +52,11 @@ io::Task<Result<std::uint64_t>> DiskStagedReader::size() {
 Result<void> DiskStaged::settle() {
   if (!usable()) {
     return make_error(ErrorCode::conflict, Subject::upload,
-                      "this upload was finished or given up after a failed write; begin a new one");
+                      "this upload was finished, or abandoned after a failed write; start a new upload");
   }
-  if (unmade_on_ != nullptr) {
-    HANSA_TRY(file_, unmade_on_->open(path_, io::OpenMode::create_new));
-    unmade_on_ = nullptr;
+  if (deferred_disk_ != nullptr) {
+    HANSA_TRY(file_, deferred_disk_->open(path_, io::OpenMode::create_new));
+    deferred_disk_ = nullptr;
   }
   if (!has_tail_) return {};
   HANSA_CHECK(file_->truncate(size_));
@@ -64,12 +64,13 @@ Result<void> DiskStaged::settle() {
   return {};
 }
 
-Result<void> DiskStaged::append_now(ConstBytes data, Way way) {
+Result<void> DiskStaged::append_now(ConstBytes data, WriteMode mode) {
   HANSA_CHECK(settle());
   if (data.empty()) return {};
   HANSA_CHECK(headroom_.check());
-  if (auto written = way == Way::direct ? file_->write_direct(size_, data) : file_->write(size_, data); !written) {
-    // Gives the space back at once; if even that fails, settle() does it before the next step.
+  if (auto written = mode == WriteMode::direct ? file_->write_direct(size_, data) : file_->write(size_, data);
+      !written) {
+    // Free the space now. If that fails too, settle() tries again before the next operation.
     has_tail_ = !file_->truncate(size_).has_value();
     return written.error();
   }

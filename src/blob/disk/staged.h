@@ -1,4 +1,4 @@
-// A staged blob: a file in staging/ with the hash and the chunk sums of what was appended so far. Private to the store.
+// A file in staging/ with the running hash and chunk checksums of its content. Private to the store.
 #pragma once
 
 #include <functional>
@@ -24,31 +24,30 @@ class DiskStaged final : public StagedBlob {
   std::uint64_t size() const override { return size_; }
   io::Task<Result<void>> append(ConstBytes data) override;
   io::Task<Result<void>> append_direct(ConstBytes data) override;
-  io::Task<Result<void>> check_room(std::uint64_t more) override;
+  io::Task<Result<void>> check_space(std::uint64_t more) override;
   oci::Algorithm algorithm() const override { return hasher_.algorithm(); }
 
   const std::string& id() const { return id_; }
   const std::string& path() const { return path_; }
-  // Of one that was given no file: settle() makes it.
-  void make_file_later(io::Disk& disk) { unmade_on_ = &disk; }
+  // Defers creation of the file to settle(). For an object constructed without a file.
+  void make_file_later(io::Disk& disk) { deferred_disk_ = &disk; }
   // REQUIRES: settle() has succeeded.
   io::File& file() { return *file_; }
-  bool usable() const override { return file_ != nullptr || unmade_on_ != nullptr; }
+  bool usable() const override { return file_ != nullptr || deferred_disk_ != nullptr; }
   std::unique_ptr<io::File> take_file() { return std::move(file_); }
   oci::Digest digest() const { return hasher_.digest(); }
   ChunkSums sums() const { return summer_.sums(); }
-  // False once something was appended past the page cache: whoever reads it first reads the disk.
+  // Returns false if any append bypassed the page cache, so that the first read will go to the disk.
   bool is_cached() const { return cached_; }
 
-  // Blocking halves, for the pools.
-  enum class Way : std::uint8_t { cached, direct };
-  Result<void> append_now(ConstBytes data, Way way = Way::cached);
-  // The file ends where the appended bytes end, also after an append that failed. An error if it is not usable.
+  // The functions below block and run on a pool thread.
+  enum class WriteMode : std::uint8_t { cached, direct };
+  Result<void> append_now(ConstBytes data, WriteMode mode = WriteMode::cached);
+  // Creates the file if that was deferred, and truncates what a failed append left. Fails if the blob is not usable().
   Result<void> settle();
-  // Of a file that was there before: hashes what it holds, from its start (H12), a piece at each call. Whether that was
-  // all.
+  // Hashes the next piece of a reopened file, starting from its beginning (H12). Returns true when done.
   Result<bool> rehash_piece();
-  // Hands the next piece behind `at` to another hasher than the running one. Whether that was all.
+  // Feeds the piece at `at` to a separate hasher and advances `at`. Returns true when done.
   Result<bool> hash_piece(oci::Hasher& hasher, std::uint64_t& at);
 
  private:
@@ -61,10 +60,11 @@ class DiskStaged final : public StagedBlob {
   ChunkSummer summer_;
   const Headroom& headroom_;
   std::uint64_t size_ = 0;
-  std::uint64_t flushed_ = 0;  // write-back was started up to here
-  bool has_tail_ = false;      // a failed append left bytes behind the end
+  std::uint64_t flushed_ = 0;  // Writeback has been started up to this offset.
+  bool has_tail_ = false;      // A failed append left bytes beyond size_.
   bool cached_ = true;
-  io::Disk* unmade_on_ = nullptr;
+  // Set while creation of the file is deferred.
+  io::Disk* deferred_disk_ = nullptr;
 };
 
 class DiskStagedReader final : public StagedReader {

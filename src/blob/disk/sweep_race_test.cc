@@ -1,35 +1,35 @@
-// A push against a sweep of the same digest, at any interleaving: a blob that is named has bytes (H1).
+// Races a push against a sweep of the same digest. A referenced blob must always have a file (H1).
 #include <chrono>
 #include <thread>
 
-#include "blob/disk/testing/fixture.h"
 #include "base/mutex.h"
+#include "blob/disk/testing/fixture.h"
 
 namespace hansa::blob::disk {
 namespace {
 
 using namespace std::chrono_literals;
 
-// The node's view, as far as this race needs it: the tick and whether the blob is named. Commits compare the tick with
-// the receipt's in one step, as the catalog does.
+// A minimal view: the tick and whether the blob is referenced. As in the catalog, a commit checks the receipt's tick
+// atomically.
 struct View {
   Mutex mutex;
   TickNumber tick = 0;
-  bool named = false;
+  bool referenced = false;
   int commits = 0;
   int sweeps = 0;
   int lost = 0;
 
-  bool commit(const Receipt& receipt) {
+  bool commit(const DurabilityReceipt& receipt) {
     const MutexLock guard(mutex);
     if (receipt.tick + 1 < tick) return false;
-    named = true;
+    referenced = true;
     ++commits;
     return true;
   }
-  bool unnamed() {
+  bool is_unreferenced() {
     const MutexLock guard(mutex);
-    return !named;
+    return !referenced;
   }
 };
 
@@ -53,21 +53,22 @@ io::Task<void> push_and_delete(Race& race) {
       (void)co_await io::sleep_for(race.pause());
       if (race.view.commit(*receipt)) break;
       receipt = co_await race.store.renew_receipt(digest);
-      // The receipt was two ticks old and the sweep won: nothing was promised yet, the bytes are sent again.
+      // The receipt expired and the sweep won. Nothing was acknowledged yet, so upload again.
       if (!receipt) receipt = co_await race.store.put(digest, race.text);
     }
     (void)co_await io::sleep_for(race.pause());
     const auto seen = co_await race.store.renew_receipt(digest);
     const MutexLock guard(race.view.mutex);
-    if (race.view.named && !seen) ++race.view.lost;
-    race.view.named = false;
+    if (race.view.referenced && !seen) ++race.view.lost;
+    race.view.referenced = false;
   }
 }
 
 io::Task<void> sweep_often(Race& race, bool& done) {
   const auto digest = digest_of(race.text);
   while (!done) {
-    const auto moved = co_await race.store.sweep({digest}, [&race](const oci::Digest&) { return race.view.unnamed(); });
+    const auto moved =
+        co_await race.store.sweep({digest}, [&race](const oci::Digest&) { return race.view.is_unreferenced(); });
     if (moved && *moved == 1) ++race.view.sweeps;
     (void)co_await race.store.empty_trash();
     (void)co_await io::sleep_for(race.pause());
@@ -112,7 +113,7 @@ void race_on(Ports& ports, std::uint64_t seed, int rounds, io::Duration longest_
   ports.run(run_race(race, done));
 }
 
-TEST(SweepRace, ANamedBlobAlwaysHasItsBytesInEveryInterleaving) {
+TEST(SweepRace, ReferencedBlobSurvivesEveryInterleaving) {
   int sweeps = 0;
   int commits = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
@@ -127,7 +128,7 @@ TEST(SweepRace, ANamedBlobAlwaysHasItsBytesInEveryInterleaving) {
   EXPECT_GT(sweeps, 100) << "the sweep must win often enough to matter";
 }
 
-TEST(SweepRace, ANamedBlobAlwaysHasItsBytesOnRealThreads) {
+TEST(SweepRace, ReferencedBlobSurvivesOnRealThreads) {
   sim::RealHarness ports;
   View view;
   race_on(ports, 1, 150, 4ms, view);

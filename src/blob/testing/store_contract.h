@@ -1,9 +1,14 @@
-// What every BlobStore promises, as a suite that runs on any of them. A store's tests give a Harness and instantiate:
+// The contract test suite for BlobStore implementations. Instantiate it with a harness:
 //
 //   INSTANTIATE_TYPED_TEST_SUITE_P(OnMyStore, BlobStoreContract, MyHarness);
 //
-// Harness: BlobStore& store(); BlobMaintenance& upkeep(); void run(io::Task<void>); void set_tick(TickNumber) (starts at
-// 0); void restart() (the process ends and comes back; nothing is lost but memory).
+// The harness must provide:
+//
+//   BlobStore& store();
+//   BlobMaintenance& maintenance();
+//   void run(io::Task<void>);
+//   void set_tick(TickNumber);  // The tick starts at 0.
+//   void restart();             // Reopens the store, losing only in-memory state.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -26,7 +31,7 @@ io::Task<void> keep(io::Task<T> task, std::optional<T>* out) {
   out->emplace(co_await std::move(task));
 }
 
-// Runs a task to its end from a test.
+// Runs `task` to completion and returns its result.
 template <class Harness, class T>
 T await(Harness& harness, io::Task<T> task) {
   std::optional<T> out;
@@ -34,7 +39,7 @@ T await(Harness& harness, io::Task<T> task) {
   return std::move(*out);
 }
 
-// Bytes without a period, so that a misplaced chunk shows.
+// Returns pseudo-random bytes, so that a misplaced chunk is noticed.
 inline std::string sample(std::size_t size, std::uint64_t seed = 1) {
   std::string text(size, '\0');
   std::uint64_t state = seed * 0x9E3779B97F4A7C15u;
@@ -57,7 +62,7 @@ Result<std::string> read_range(Harness& harness, BlobReader& reader, std::uint64
   return text;
 }
 
-// The whole blob, or why not.
+// Reads the whole blob.
 template <class Harness>
 Result<std::string> read_blob(Harness& harness, const oci::Digest& digest) {
   HANSA_TRY(const auto reader, await(harness, harness.store().open(digest)));
@@ -66,7 +71,8 @@ Result<std::string> read_blob(Harness& harness, const oci::Digest& digest) {
 
 // Stages `text` in pieces and finishes it.
 template <class Harness>
-Result<Receipt> push(Harness& harness, const std::string& id, const std::string& text, std::size_t piece = 100'000) {
+Result<DurabilityReceipt> push(Harness& harness, const std::string& id, const std::string& text,
+                               std::size_t piece = 100'000) {
   HANSA_TRY(const auto staged, await(harness, harness.store().create_staged(id, oci::Algorithm::sha256)));
   for (std::size_t at = 0; at < text.size(); at += piece) {
     HANSA_CHECK(await(harness, staged->append(as_bytes(std::string_view(text).substr(at, piece)))));
@@ -112,27 +118,27 @@ TYPED_TEST_P(BlobStoreContract, ReturnsAnyRange) {
   ASSERT_TRUE(push(this->harness, "ranges", text));
   for (const std::uint64_t offset : {0u, 1u, 65'535u, 65'536u, 131'000u, 199'999u, 200'000u, 300'000u}) {
     for (const std::size_t length : {0u, 1u, 65'536u, 70'000u, 131'072u, 250'000u}) {
-      this->harness.restart();  // so that no chunk was checked before
+      this->harness.restart();  // Forgets which chunks were verified.
       const auto reader = this->wait(this->store().open(digest_of(text))).value();
       const auto expected = offset < text.size() ? text.substr(offset, length) : "";
       EXPECT_TRUE(read_range(this->harness, *reader, offset, length).value() == expected) << offset << " " << length;
-      EXPECT_TRUE(this->wait(reader->verify(offset, ~std::uint64_t{0}))) << "a range past the end is cut";
+      EXPECT_TRUE(this->wait(reader->verify(offset, ~std::uint64_t{0}))) << "a range past the end is clipped";
     }
   }
 }
 
-TYPED_TEST_P(BlobStoreContract, TellsWhatItVerified) {
+TYPED_TEST_P(BlobStoreContract, TracksVerifiedChunks) {
   const std::string text = sample(200'000);
   ASSERT_TRUE(push(this->harness, "verified", text));
   const auto fresh = this->wait(this->store().open(digest_of(text))).value();
-  EXPECT_TRUE(fresh->is_verified(0, text.size())) << "what was written just now was checked";
+  EXPECT_TRUE(fresh->is_verified(0, text.size())) << "freshly written data counts as verified";
   this->harness.restart();
   const auto reader = this->wait(this->store().open(digest_of(text))).value();
   EXPECT_FALSE(reader->is_verified(0, 1));
   EXPECT_TRUE(this->wait(reader->verify(0, 70'000)));
   EXPECT_TRUE(reader->is_verified(0, 131'072)) << "whole chunks are checked";
   EXPECT_FALSE(reader->is_verified(131'072, 1));
-  EXPECT_TRUE(reader->is_verified(200'000, 5)) << "past the end is nothing to check";
+  EXPECT_TRUE(reader->is_verified(200'000, 5)) << "a range past the end needs no verification";
 }
 
 TYPED_TEST_P(BlobStoreContract, RefusesAWrongDigestAndChangesNothing) {
@@ -147,7 +153,7 @@ TYPED_TEST_P(BlobStoreContract, RefusesAWrongDigestAndChangesNothing) {
   EXPECT_TRUE(this->wait(this->store().finish(staged, digest_of(text)))) << "the right digest is still accepted";
 }
 
-TYPED_TEST_P(BlobStoreContract, AcceptsAnotherAlgorithmAtTheEnd) {
+TYPED_TEST_P(BlobStoreContract, FinishAcceptsAnotherAlgorithm) {
   const std::string text = sample(150'000);
   for (const auto algorithm : {oci::Algorithm::sha384, oci::Algorithm::sha512}) {
     const auto staged = this->stage("other-" + std::string(oci::to_string(algorithm)), text);
@@ -162,15 +168,16 @@ TYPED_TEST_P(BlobStoreContract, AcceptsAnotherAlgorithmAtTheEnd) {
 TYPED_TEST_P(BlobStoreContract, PutsSmallContentUnderItsDigestOnly) {
   EXPECT_TRUE(this->wait(this->store().put(digest_of("manifest"), "manifest")));
   EXPECT_EQ(read_blob(this->harness, digest_of("manifest")).value(), "manifest");
-  EXPECT_TRUE(this->wait(this->store().put(digest_of("manifest"), "manifest"))) << "again, over what is there";
+  EXPECT_TRUE(this->wait(this->store().put(digest_of("manifest"), "a second put replaces the file")))
+      << "again, over what is there";
   const auto refused = this->wait(this->store().put(digest_of("one"), "another"));
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::invalid);
   EXPECT_EQ(this->code_of_open(digest_of("one")), ErrorCode::not_found);
-  EXPECT_EQ(this->wait(this->store().list_staged()).value(), std::vector<std::string>{}) << "a put is no session";
+  EXPECT_EQ(this->wait(this->store().list_staged()).value(), std::vector<std::string>{}) << "put() leaves no session";
 }
 
-TYPED_TEST_P(BlobStoreContract, SaysNotFoundOfABlobThatIsNotHere) {
+TYPED_TEST_P(BlobStoreContract, AbsentBlobIsNotFound) {
   const auto digest = digest_of("nowhere");
   const auto stat = this->wait(this->store().stat(digest));
   ASSERT_FALSE(stat);
@@ -182,9 +189,9 @@ TYPED_TEST_P(BlobStoreContract, SaysNotFoundOfABlobThatIsNotHere) {
   EXPECT_EQ(renewed.error().code, ErrorCode::not_found);
 }
 
-TYPED_TEST_P(BlobStoreContract, ShowsStagedBytesBesideWhoeverAppendsAndAfterTheEnd) {
-  auto staged = this->stage("growing", "first ");
-  const auto reader = this->wait(this->store().read_staged("growing")).value();
+TYPED_TEST_P(BlobStoreContract, StagedReaderWorksDuringAppendsAndAfterFinish) {
+  auto staged = this->stage("partial", "first ");
+  const auto reader = this->wait(this->store().read_staged("partial")).value();
   const auto read = [&](std::uint64_t offset) {
     std::string out(100, '\0');
     out.resize(this->wait(reader->read(offset, Bytes(reinterpret_cast<std::byte*>(out.data()), out.size()))).value());
@@ -198,7 +205,7 @@ TYPED_TEST_P(BlobStoreContract, ShowsStagedBytesBesideWhoeverAppendsAndAfterTheE
   EXPECT_EQ(this->wait(reader->size()).value(), 12U);
   ASSERT_TRUE(this->wait(this->store().finish(staged, digest_of("first second"))));
   EXPECT_EQ(read(0), "first second");
-  EXPECT_EQ(this->wait(this->store().read_staged("growing")).error().code, ErrorCode::not_found);
+  EXPECT_EQ(this->wait(this->store().read_staged("partial")).error().code, ErrorCode::not_found);
 }
 
 TYPED_TEST_P(BlobStoreContract, KeepsStagedBlobsByTheirIds) {
@@ -210,7 +217,7 @@ TYPED_TEST_P(BlobStoreContract, KeepsStagedBlobsByTheirIds) {
     EXPECT_EQ(this->wait(this->store().create_staged(bad, oci::Algorithm::sha256)).error().code, ErrorCode::invalid);
   }
   EXPECT_TRUE(this->wait(this->store().discard_staged("a-1")));
-  EXPECT_TRUE(this->wait(this->store().discard_staged("a-1"))) << "what is gone already is fine";
+  EXPECT_TRUE(this->wait(this->store().discard_staged("a-1"))) << "discarding is idempotent";
   const auto gone = this->wait(this->store().reopen_staged("a-1", oci::Algorithm::sha256));
   ASSERT_FALSE(gone);
   EXPECT_EQ(gone.error().code, ErrorCode::not_found);
@@ -218,7 +225,7 @@ TYPED_TEST_P(BlobStoreContract, KeepsStagedBlobsByTheirIds) {
   EXPECT_EQ(this->wait(this->store().list_staged()).value(), (std::vector<std::string>{"b_2"}));
 }
 
-TYPED_TEST_P(BlobStoreContract, GoesOnWithAStagedBlobAfterARestart) {
+TYPED_TEST_P(BlobStoreContract, ResumesStagedBlobAfterRestart) {
   const std::string text = sample(300'000);
   this->stage("resumed", text.substr(0, 111'111));
   this->harness.restart();
@@ -230,7 +237,7 @@ TYPED_TEST_P(BlobStoreContract, GoesOnWithAStagedBlobAfterARestart) {
   EXPECT_EQ(this->wait(this->store().list_staged()).value(), std::vector<std::string>{});
 }
 
-TYPED_TEST_P(BlobStoreContract, TakesNothingMoreAfterTheEnd) {
+TYPED_TEST_P(BlobStoreContract, RejectsAppendAfterFinish) {
   const auto staged = this->stage("ended", "text");
   ASSERT_TRUE(this->wait(this->store().finish(staged, digest_of("text"))));
   EXPECT_FALSE(this->wait(staged->append(as_bytes("more"))));
@@ -238,7 +245,7 @@ TYPED_TEST_P(BlobStoreContract, TakesNothingMoreAfterTheEnd) {
   EXPECT_EQ(read_blob(this->harness, digest_of("text")).value(), "text");
 }
 
-TYPED_TEST_P(BlobStoreContract, NamesNoOtherFileThatHasTheIdOfAStagedBlobByNow) {
+TYPED_TEST_P(BlobStoreContract, FinishFailsAfterIdWasDiscardedAndReused) {
   const auto staged = this->stage("same", "text");
   ASSERT_TRUE(this->wait(this->store().discard_staged("same")));
   const auto later = this->stage("same", "other");
@@ -247,7 +254,7 @@ TYPED_TEST_P(BlobStoreContract, NamesNoOtherFileThatHasTheIdOfAStagedBlobByNow) 
   EXPECT_TRUE(this->wait(this->store().finish(later, digest_of("other"))));
 }
 
-TYPED_TEST_P(BlobStoreContract, GivesReceiptsOfTheTickItSawTheBlobAt) {
+TYPED_TEST_P(BlobStoreContract, ReceiptsCarryCurrentTick) {
   this->harness.set_tick(7);
   const auto first = push(this->harness, "receipt", "text").value();
   EXPECT_EQ(first.tick, 7u);
@@ -270,7 +277,7 @@ TYPED_TEST_P(BlobStoreContract, ListsAllBlobsOnceInOrderPageByPage) {
   for (const std::size_t limit : {1u, 7u, 1000u}) {
     std::vector<oci::Digest> found;
     for (std::optional<oci::Digest> after;;) {
-      const auto page = this->wait(this->harness.upkeep().list(after, limit)).value();
+      const auto page = this->wait(this->harness.maintenance().list(after, limit)).value();
       if (page.empty()) break;
       for (const auto& blob : page) {
         EXPECT_TRUE(blob.size == 6 || blob.size == 7);
@@ -289,27 +296,32 @@ TYPED_TEST_P(BlobStoreContract, SweepsOnlyTwoTicksAfterTheStartAndTheLastReceipt
   this->harness.restart();
   for (const TickNumber tick : {10u, 11u}) {
     this->harness.set_tick(tick);
-    EXPECT_FALSE(this->wait(this->harness.upkeep().sweep({digest_of("old")}, yes)).value()) << "start, tick " << tick;
+    EXPECT_FALSE(this->wait(this->harness.maintenance().sweep({digest_of("old")}, yes)).value())
+        << "start, tick " << tick;
   }
   ASSERT_TRUE(this->wait(this->store().put(digest_of("new"), "new")));  // tick 11
   this->harness.set_tick(12);
-  ASSERT_TRUE(this->wait(this->store().put(digest_of("third"), "third"))) << "does not make it forget the last tick's";
-  EXPECT_FALSE(this->wait(this->harness.upkeep().sweep({digest_of("new")}, yes)).value());
-  EXPECT_TRUE(this->wait(this->harness.upkeep().sweep({digest_of("old")}, yes)).value());
+  ASSERT_TRUE(this->wait(this->store().put(digest_of("third"), "must not prune the previous tick's receipts")))
+      << "does not make it forget the last tick's";
+  EXPECT_FALSE(this->wait(this->harness.maintenance().sweep({digest_of("new")}, yes)).value());
+  EXPECT_TRUE(this->wait(this->harness.maintenance().sweep({digest_of("old")}, yes)).value());
   ASSERT_TRUE(this->wait(this->store().renew_receipt(digest_of("new"))));
   this->harness.set_tick(13);
-  EXPECT_FALSE(this->wait(this->harness.upkeep().sweep({digest_of("new")}, yes)).value()) << "the receipt was renewed";
+  EXPECT_FALSE(this->wait(this->harness.maintenance().sweep({digest_of("new")}, yes)).value())
+      << "the receipt was renewed";
   this->harness.set_tick(14);
   EXPECT_FALSE(
-      this->wait(this->harness.upkeep().sweep({digest_of("new")}, [](const oci::Digest&) { return false; })).value())
-      << "named";
+      this->wait(this->harness.maintenance().sweep({digest_of("new")}, [](const oci::Digest&) { return false; }))
+          .value())
+      << "the blob is referenced";
   EXPECT_EQ(read_blob(this->harness, digest_of("new")).value(), "new");
-  EXPECT_TRUE(this->wait(this->harness.upkeep().sweep({digest_of("new")}, yes)).value());
+  EXPECT_TRUE(this->wait(this->harness.maintenance().sweep({digest_of("new")}, yes)).value());
   EXPECT_EQ(this->code_of_open(digest_of("new")), ErrorCode::not_found);
-  EXPECT_FALSE(this->wait(this->harness.upkeep().sweep({digest_of("new")}, yes)).value()) << "nothing is left to move";
+  EXPECT_FALSE(this->wait(this->harness.maintenance().sweep({digest_of("new")}, yes)).value())
+      << "nothing is left to move";
 }
 
-TYPED_TEST_P(BlobStoreContract, SweepsManyInOneCallAndEachByItsOwnRight) {
+TYPED_TEST_P(BlobStoreContract, SweepChecksEachBlobIndividually) {
   std::vector<oci::Digest> all;
   for (int i = 0; i < 20; ++i) {
     const std::string text = "blob " + std::to_string(i);
@@ -319,67 +331,69 @@ TYPED_TEST_P(BlobStoreContract, SweepsManyInOneCallAndEachByItsOwnRight) {
   this->harness.set_tick(5);
   ASSERT_TRUE(this->wait(this->store().renew_receipt(all[3])));
   all.push_back(digest_of("never here"));
-  const auto unnamed = [named = all[7]](const oci::Digest& digest) { return digest != named; };
-  EXPECT_EQ(this->wait(this->harness.upkeep().sweep(all, unnamed)).value(), 18u);
-  const auto left = this->wait(this->harness.upkeep().list(std::nullopt, 100)).value();
+  const auto is_unreferenced = [referenced = all[7]](const oci::Digest& digest) { return digest != referenced; };
+  EXPECT_EQ(this->wait(this->harness.maintenance().sweep(all, is_unreferenced)).value(), 18u);
+  const auto left = this->wait(this->harness.maintenance().list(std::nullopt, 100)).value();
   std::set<oci::Digest> names;
   for (const StoredBlob& blob : left) names.insert(blob.digest);
   EXPECT_EQ(names, (std::set<oci::Digest>{all[3], all[7]}));
 }
 
-TYPED_TEST_P(BlobStoreContract, PutsTheTrashBackAndLeavesWhatCameAnew) {
+TYPED_TEST_P(BlobStoreContract, RestoreTrashSkipsBlobsStoredAgain) {
   const auto yes = [](const oci::Digest&) { return true; };
   for (const char* text : {"one", "two"}) ASSERT_TRUE(this->wait(this->store().put(digest_of(text), text)));
   this->harness.set_tick(5);
-  ASSERT_EQ(this->wait(this->harness.upkeep().sweep({digest_of("one"), digest_of("two")}, yes)).value(), 2u);
+  ASSERT_EQ(this->wait(this->harness.maintenance().sweep({digest_of("one"), digest_of("two")}, yes)).value(), 2u);
   ASSERT_TRUE(this->wait(this->store().put(digest_of("two"), "two")));
-  EXPECT_EQ(this->wait(this->harness.upkeep().restore_trash()).value(), 1u);
+  EXPECT_EQ(this->wait(this->harness.maintenance().restore_trash()).value(), 1u);
   EXPECT_EQ(read_blob(this->harness, digest_of("one")).value(), "one");
-  EXPECT_EQ(this->wait(this->harness.upkeep().sweep({digest_of("one")}, yes)).value(), 0u) << "for two ticks";
+  EXPECT_EQ(this->wait(this->harness.maintenance().sweep({digest_of("one")}, yes)).value(), 0u)
+      << "a restored blob is protected for two ticks";
   this->harness.set_tick(7);
-  EXPECT_EQ(this->wait(this->harness.upkeep().sweep({digest_of("one")}, yes)).value(), 1u);
+  EXPECT_EQ(this->wait(this->harness.maintenance().sweep({digest_of("one")}, yes)).value(), 1u);
 }
 
-TYPED_TEST_P(BlobStoreContract, KeepsWhatIsBeingReadAndEmptiesTheTrashATickLater) {
+TYPED_TEST_P(BlobStoreContract, ReaderSurvivesSweepAndTrashIsEmptiedAfterTwoTicks) {
   const std::string text = sample(100'000);
   ASSERT_TRUE(push(this->harness, "swept", text));
   this->harness.set_tick(5);
   const auto reader = this->wait(this->store().open(digest_of(text))).value();
-  ASSERT_TRUE(this->wait(this->harness.upkeep().sweep({digest_of(text)}, [](const oci::Digest&) { return true; })).value());
+  ASSERT_TRUE(this->wait(this->harness.maintenance().sweep({digest_of(text)}, [](const oci::Digest&) { return true; }))
+                  .value());
   EXPECT_EQ(this->code_of_open(digest_of(text)), ErrorCode::not_found);
   for (const TickNumber tick : {5u, 6u}) {
     this->harness.set_tick(tick);
-    EXPECT_EQ(this->wait(this->harness.upkeep().empty_trash()).value(), 0u);
+    EXPECT_EQ(this->wait(this->harness.maintenance().empty_trash()).value(), 0u);
   }
   this->harness.set_tick(7);
-  EXPECT_EQ(this->wait(this->harness.upkeep().empty_trash()).value(), 1u);
-  EXPECT_EQ(this->wait(this->harness.upkeep().empty_trash()).value(), 0u);
+  EXPECT_EQ(this->wait(this->harness.maintenance().empty_trash()).value(), 1u);
+  EXPECT_EQ(this->wait(this->harness.maintenance().empty_trash()).value(), 0u);
   EXPECT_TRUE(read_range(this->harness, *reader, 0, text.size()).value() == text) << "readers keep the bytes";
   EXPECT_TRUE(push(this->harness, "again", text));
   EXPECT_TRUE(read_blob(this->harness, digest_of(text)).value() == text);
 }
 
-TYPED_TEST_P(BlobStoreContract, ScrubsSoundBlobsWithoutComplaint) {
+TYPED_TEST_P(BlobStoreContract, ScrubAcceptsIntactAndAbsentBlobs) {
   ASSERT_TRUE(push(this->harness, "scrubbed", sample(100'000)));
-  EXPECT_TRUE(this->wait(this->harness.upkeep().scrub(digest_of(sample(100'000)))));
-  EXPECT_TRUE(this->wait(this->harness.upkeep().scrub(digest_of("nowhere")))) << "swept in between is no damage";
+  EXPECT_TRUE(this->wait(this->harness.maintenance().scrub(digest_of(sample(100'000)))));
+  EXPECT_TRUE(this->wait(this->harness.maintenance().scrub(digest_of("nowhere")))) << "an absent blob is not an error";
 }
 
-TYPED_TEST_P(BlobStoreContract, TellsWhichBlobsHaveNoFile) {
+TYPED_TEST_P(BlobStoreContract, AbsentReturnsDigestsWithoutFile) {
   ASSERT_TRUE(this->wait(this->store().put(digest_of("here"), "here")));
   const std::vector<oci::Digest> asked{digest_of("nowhere"), digest_of("here")};
-  EXPECT_EQ(this->wait(this->harness.upkeep().absent(asked)), std::vector{digest_of("nowhere")});
+  EXPECT_EQ(this->wait(this->harness.maintenance().absent(asked)), std::vector{digest_of("nowhere")});
   EXPECT_EQ(read_blob(this->harness, digest_of("here")).value(), "here");
 }
 
-TYPED_TEST_P(BlobStoreContract, KeepsAReservedBlobFromItsFirstAppendOn) {
+TYPED_TEST_P(BlobStoreContract, ReservedBlobPersistsAfterFirstAppend) {
   ASSERT_TRUE(this->wait(this->wait(this->store().reserve_staged("kept", oci::Algorithm::sha256)).value()->append({})));
   EXPECT_FALSE(this->wait(this->store().reserve_staged("../elsewhere", oci::Algorithm::sha256)));
   this->harness.restart();
   EXPECT_EQ(this->wait(this->store().reopen_staged("kept", oci::Algorithm::sha256)).value()->size(), 0u);
 }
 
-TYPED_TEST_P(BlobStoreContract, TakesTheLastBytesWithTheEndAndVerifiesThem) {
+TYPED_TEST_P(BlobStoreContract, FinishWithAppendsAndVerifies) {
   const auto reserved = [this](const char* id) {
     return this->wait(this->store().reserve_staged(id, oci::Algorithm::sha256)).value();
   };
@@ -396,16 +410,15 @@ TYPED_TEST_P(BlobStoreContract, TakesTheLastBytesWithTheEndAndVerifiesThem) {
   EXPECT_EQ(read_blob(this->harness, other).value(), "other");
 }
 
-REGISTER_TYPED_TEST_SUITE_P(BlobStoreContract, ReturnsTheBytesOfEverySize, ReturnsAnyRange, TellsWhatItVerified,
-                            RefusesAWrongDigestAndChangesNothing, AcceptsAnotherAlgorithmAtTheEnd,
-                            PutsSmallContentUnderItsDigestOnly, SaysNotFoundOfABlobThatIsNotHere,
-                            KeepsStagedBlobsByTheirIds, ShowsStagedBytesBesideWhoeverAppendsAndAfterTheEnd,
-                            GoesOnWithAStagedBlobAfterARestart, TakesNothingMoreAfterTheEnd,
-                            NamesNoOtherFileThatHasTheIdOfAStagedBlobByNow, GivesReceiptsOfTheTickItSawTheBlobAt,
+REGISTER_TYPED_TEST_SUITE_P(BlobStoreContract, ReturnsTheBytesOfEverySize, ReturnsAnyRange, TracksVerifiedChunks,
+                            RefusesAWrongDigestAndChangesNothing, FinishAcceptsAnotherAlgorithm,
+                            PutsSmallContentUnderItsDigestOnly, AbsentBlobIsNotFound, KeepsStagedBlobsByTheirIds,
+                            StagedReaderWorksDuringAppendsAndAfterFinish, ResumesStagedBlobAfterRestart,
+                            RejectsAppendAfterFinish, FinishFailsAfterIdWasDiscardedAndReused, ReceiptsCarryCurrentTick,
                             ListsAllBlobsOnceInOrderPageByPage, SweepsOnlyTwoTicksAfterTheStartAndTheLastReceipt,
-                            SweepsManyInOneCallAndEachByItsOwnRight, PutsTheTrashBackAndLeavesWhatCameAnew,
-                            KeepsWhatIsBeingReadAndEmptiesTheTrashATickLater, ScrubsSoundBlobsWithoutComplaint,
-                            TellsWhichBlobsHaveNoFile, KeepsAReservedBlobFromItsFirstAppendOn,
-                            TakesTheLastBytesWithTheEndAndVerifiesThem);
+                            SweepChecksEachBlobIndividually, RestoreTrashSkipsBlobsStoredAgain,
+                            ReaderSurvivesSweepAndTrashIsEmptiedAfterTwoTicks, ScrubAcceptsIntactAndAbsentBlobs,
+                            AbsentReturnsDigestsWithoutFile, ReservedBlobPersistsAfterFirstAppend,
+                            FinishWithAppendsAndVerifies);
 
 }  // namespace hansa::blob

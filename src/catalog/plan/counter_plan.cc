@@ -8,9 +8,9 @@
 namespace hansa::catalog {
 namespace {
 
-constexpr std::size_t entry_overhead = 80;       // of JSON around one count, its numbers included
-constexpr std::size_t repository_overhead = 16;  // around one repository
-constexpr std::size_t record_overhead = 256;     // around all: format, operation
+constexpr std::size_t entry_overhead = 80;       // Upper bound on the JSON bytes per count, excluding its key.
+constexpr std::size_t repository_overhead = 16;  // JSON bytes per repository.
+constexpr std::size_t record_overhead = 256;     // JSON bytes per record, for the format and the operation id.
 
 std::size_t bytes_of(const PullCounts& counts) {
   std::size_t bytes = 0;
@@ -28,12 +28,12 @@ void merge(PullCount& to, const PullCount& from) {
   to.measured_ms = std::max(to.measured_ms, from.measured_ms);
 }
 
-Result<bool> is_there(Snapshot& view, const oci::RepositoryName& name, const std::string& reference) {
+Result<bool> reference_exists(Snapshot& view, const oci::RepositoryName& name, const std::string& reference) {
   if (is_tag(reference)) {
     const auto tag = oci::Tag::parse(reference.substr(1));
     if (!tag) return false;
-    HANSA_TRY(const auto shown, view.tag(name, *tag));
-    return shown.has_value();
+    HANSA_TRY(const auto visible, view.tag(name, *tag));
+    return visible.has_value();
   }
   const auto digest = oci::Digest::parse(reference);
   if (!digest) return false;
@@ -41,18 +41,18 @@ Result<bool> is_there(Snapshot& view, const oci::RepositoryName& name, const std
   return manifest.has_value();
 }
 
-// What is gone goes first, then what was pulled longest ago.
+// Evicts entries of deleted tags and manifests first, then the least recently pulled.
 Result<void> trim(Snapshot& view, const oci::RepositoryName& name, StatsRecord& stats) {
   if (stats.entries.size() <= max_stats_entries) return {};
   std::vector<std::tuple<bool, std::int64_t, std::int64_t, std::string>> by_age;
   for (const auto& [reference, count] : stats.entries) {
-    HANSA_TRY(const bool there, is_there(view, name, reference));
-    by_age.emplace_back(there, count.measured_ms, count.last_ms, reference);
+    HANSA_TRY(const bool exists, reference_exists(view, name, reference));
+    by_age.emplace_back(exists, count.measured_ms, count.last_ms, reference);
   }
   std::ranges::sort(by_age);
   by_age.resize(stats.entries.size() - max_stats_entries);
-  for (const auto& [there, measured, last, reference] : by_age) {
-    if (there) stats.forgotten_ms = std::max(stats.forgotten_ms, measured);
+  for (const auto& [exists, measured, last, reference] : by_age) {
+    if (exists) stats.forgotten_ms = std::max(stats.forgotten_ms, measured);
     stats.entries.erase(reference);
   }
   return {};
@@ -61,18 +61,18 @@ Result<void> trim(Snapshot& view, const oci::RepositoryName& name, StatsRecord& 
 void add(StatsRecord& stats, const PullCounts& counts) {
   for (const auto& [reference, count] : counts) {
     merge(stats.entries[reference], count);
-    if (!is_tag(reference)) stats.pulls += count.pulls;  // a pull by tag is counted for both, and is one pull
+    if (!is_tag(reference)) stats.pulls += count.pulls;  // A pull by tag is also counted under its digest.
     stats.last_ms = std::max(stats.last_ms, count.last_ms);
   }
 }
 
 class Fold {
  public:
-  Fold(const Planning& planning, const TaskHold& task) : planning_(planning), draft_(planning.operation) {
+  Fold(const Planning& planning, const TaskLeadership& task) : planning_(planning), draft_(planning.operation) {
     draft_.same_create(task.key, task.create);
   }
 
-  // Whether the whole batch was taken; else the fold is full.
+  // Returns false if the fold is full and took only part of the batch.
   Result<bool> take(PullBatch batch) {
     auto& repositories = batch.record.repositories;
     while (!repositories.empty()) {
@@ -110,14 +110,14 @@ class Fold {
   template <class Record>
   struct Entry {
     Record record;
-    Revision mod = 0;               // 0: to be made
-    oci::RepositoryName name = {};  // of a repository's
+    Revision mod = 0;               // 0 if the record does not exist yet.
+    oci::RepositoryName name = {};  // Set only for statistics records.
   };
 
   Result<bool> take_repository(const std::string& name, const PullCounts& counts) {
     if (bytes_ >= max_fold_bytes) return false;
     const auto parsed = oci::RepositoryName::parse(name);
-    if (!parsed) return true;  // nothing has that name
+    if (!parsed) return true;  // No repository can have this name.
     const std::string key = keys::stats(*parsed);
     auto found = stats_.find(key);
     if (found == stats_.end()) {
@@ -150,21 +150,21 @@ class Fold {
 
   const Planning& planning_;
   Draft draft_;
-  std::map<std::string, Entry<StatsRecord>> stats_;  // by key
+  std::map<std::string, Entry<StatsRecord>> stats_;  // By record key.
   std::map<std::string, Entry<FoldedRecord>> folded_;
   std::size_t bytes_ = 0;
 };
 
 }  // namespace
 
-void add_pulls(PullsOf& to, const std::string& repository, const std::string& digest, const std::string& tag,
+void add_pulls(PullsByRepository& to, const std::string& repository, const std::string& digest, const std::string& tag,
                const PullCount& count) {
   PullCounts& counts = to[repository];
   merge(counts[digest], count);
   if (!tag.empty()) merge(counts[":" + tag], count);
 }
 
-PullBatchRecord take_batch(PullsOf& pending) {
+PullBatchRecord take_batch(PullsByRepository& pending) {
   PullBatchRecord batch;
   std::size_t bytes = record_overhead;
   while (!pending.empty()) {
@@ -191,15 +191,15 @@ Result<Plan> plan_pulls(const Planning& planning, std::string_view node, std::st
   PullBatchRecord record = counts;
   record.operation = planning.operation;
   HANSA_TRY(const auto tick, planning.view.tick());
-  // All were pulled before this tick ends.
+  // The end of the current tick is an upper bound for the time of these pulls.
   const std::int64_t measured = tick ? tick->record.measured_ms + tick->record.length_ms : 0;
   for (auto& [repository, pulled] : record.repositories) {
     for (auto& [reference, count] : pulled) count.measured_ms = measured;
   }
   std::string value = encode(record);
   if (value.size() > max_batch_bytes) {
-    return make_error(ErrorCode::too_many, "a batch of counted pulls of " + std::to_string(value.size()) +
-                                               " bytes is over " + std::to_string(max_batch_bytes));
+    return make_error(ErrorCode::too_many, "a pull batch of " + std::to_string(value.size()) +
+                                               " bytes exceeds the limit of " + std::to_string(max_batch_bytes));
   }
   Draft draft(planning.operation);
   draft.same(keys::folded(node), folded ? folded->mod : 0);
@@ -207,7 +207,7 @@ Result<Plan> plan_pulls(const Planning& planning, std::string_view node, std::st
   return std::move(draft).plan();
 }
 
-Result<Plan> plan_fold(const Planning& planning, const TaskHold& task) {
+Result<Plan> plan_fold(const Planning& planning, const TaskLeadership& task) {
   HANSA_TRY(auto batches, planning.view.pull_batches(max_fold_batches));
   if (batches.empty()) return Plan{};
   Fold fold(planning, task);

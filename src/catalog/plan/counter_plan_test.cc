@@ -1,4 +1,4 @@
-// Counters of pulls as rows of the commit table: batches, and what folds them.
+// Tests of writing and folding pull batches.
 #include "catalog/plan/counter_plan.h"
 
 #include <gtest/gtest.h>
@@ -8,14 +8,14 @@
 namespace hansa::catalog {
 namespace {
 
-using testing::Fixture;
 using testing::digest;
+using testing::Fixture;
 using testing::name;
 
 class CounterPlan : public ::testing::Test {
  protected:
   CounterPlan() { lead(); }
-  // Takes the leadership (again, as another node would).
+  // Takes over task leadership, as a new leader would.
   void lead() {
     for (const bool remove : {true, false}) {
       fixture.must([remove](const Planning& p) -> Result<Plan> {
@@ -31,7 +31,7 @@ class CounterPlan : public ::testing::Test {
     task = {"task/pulls", fixture.now().get("task/pulls").value()->create};
   }
   static PullBatchRecord counts(const std::string& repository, std::uint64_t pulls, std::int64_t last = 7) {
-    PullsOf pending;
+    PullsByRepository pending;
     add_pulls(pending, repository, digest("m").text(), "v1", {pulls, last});
     return take_batch(pending);
   }
@@ -46,12 +46,12 @@ class CounterPlan : public ::testing::Test {
     int folds = 0;
     while (changes(folding())) ASSERT_LT(++folds, 1000);
   }
-  // So many digests that are not there, each pulled after the one before.
-  void pull_one_after_the_other(int digests) {
-    constexpr int of_a_batch = 400;
-    for (int first = 0; first < digests; first += of_a_batch) {
-      PullsOf pending;
-      for (int i = first; i < first + of_a_batch; ++i) {
+  // Counts one pull each, at increasing times, for `digests` manifests that do not exist.
+  void pull_in_sequence(int digests) {
+    constexpr int batch_size = 400;
+    for (int first = 0; first < digests; first += batch_size) {
+      PullsByRepository pending;
+      for (int i = first; i < first + batch_size; ++i) {
         add_pulls(pending, "app", digest(std::to_string(i)).text(), "", {1, i + 1});
       }
       fixture.must(putting("n1", "from " + std::to_string(first), take_batch(pending)));
@@ -69,17 +69,17 @@ class CounterPlan : public ::testing::Test {
   }
 
   Fixture fixture;
-  TaskHold task;
+  TaskLeadership task;
 };
 
-TEST_F(CounterPlan, BatchesOfSeveralNodesAddUpAndGo) {
+TEST_F(CounterPlan, FoldSumsAndDeletesBatchesOfSeveralNodes) {
   fixture.must(putting("n1", "b1", counts("app", 3, 10)));
   fixture.must(putting("n2", "b1", counts("app", 4, 5)));
   fixture.must(putting("n2", "b2", counts("other", 1)));
   fold_all();
   const auto stats = fixture.now().stats(name("app")).value();
   ASSERT_TRUE(stats);
-  EXPECT_EQ(stats->record.pulls, 7U) << "a pull by tag is one pull";
+  EXPECT_EQ(stats->record.pulls, 7U) << "a pull by tag counts once";
   EXPECT_EQ(stats->record.last_ms, 10);
   EXPECT_EQ(stats->record.entries.at(":v1").pulls, 7U);
   EXPECT_EQ(stats->record.entries.at(digest("m").text()).pulls, 7U);
@@ -87,7 +87,7 @@ TEST_F(CounterPlan, BatchesOfSeveralNodesAddUpAndGo) {
   EXPECT_TRUE(fixture.now().pull_batches(10)->empty());
 }
 
-TEST_F(CounterPlan, ABatchIsPutOnceBeforeAndAfterItsFold) {
+TEST_F(CounterPlan, RepeatedBatchIsIgnoredBeforeAndAfterFold) {
   EXPECT_TRUE(changes(putting("n1", "b1", counts("app", 3))));
   EXPECT_FALSE(changes(putting("n1", "b1", counts("app", 3))));
   fold_all();
@@ -97,7 +97,7 @@ TEST_F(CounterPlan, ABatchIsPutOnceBeforeAndAfterItsFold) {
   EXPECT_EQ(pulls("app"), 4U);
 }
 
-// The first attempt was unknown, the second was folded, and now the first arrives.
+// The first attempt had an unknown outcome and arrives after the second was committed, or even folded.
 TEST_F(CounterPlan, ALateAttemptConflicts) {
   const Plan first = planned(putting("n1", "b1", counts("app", 3)));
   fixture.must(putting("n1", "b1", counts("app", 3)));
@@ -107,24 +107,24 @@ TEST_F(CounterPlan, ALateAttemptConflicts) {
   EXPECT_EQ(pulls("app"), 3U);
 }
 
-TEST_F(CounterPlan, TheSameFoldTwiceAndTheFoldOfAFormerLeaderConflict) {
+TEST_F(CounterPlan, RepeatedFoldAndFormerLeadersFoldConflict) {
   fixture.must(putting("n1", "b1", counts("app", 3)));
   const Plan fold = planned(folding());
   const Plan former = planned(folding());
   EXPECT_FALSE(fixture.conflicts(fold));
   EXPECT_TRUE(fixture.conflicts(fold));
   fixture.must(putting("n1", "b2", counts("app", 1)));
-  const Plan of_a_former_leader = planned(folding());
+  const Plan stale_leader_plan = planned(folding());
   lead();
-  EXPECT_TRUE(fixture.conflicts(of_a_former_leader));
+  EXPECT_TRUE(fixture.conflicts(stale_leader_plan));
   EXPECT_TRUE(fixture.conflicts(former));
   fold_all();
   EXPECT_EQ(pulls("app"), 4U);
 }
 
-// The widest that nodes can put: many repositories, with the longest digests and tags; folds fit their commits.
-TEST_F(CounterPlan, WideBatchesFoldInPartsAndLoseNothing) {
-  PullsOf pending;
+// The largest possible batches: many repositories, with the longest digests and tags.
+TEST_F(CounterPlan, LargeBatchesFoldInPartsWithoutLoss) {
+  PullsByRepository pending;
   std::uint64_t total = 0;
   for (int repository = 0; repository < 300; ++repository) {
     for (int manifest = 0; manifest < 20; ++manifest) {
@@ -148,20 +148,20 @@ TEST_F(CounterPlan, WideBatchesFoldInPartsAndLoseNothing) {
   EXPECT_EQ(counted, total);
 }
 
-TEST_F(CounterPlan, OneBatchOverManyRepositoriesKeepsTheRest) {
-  PullsOf pending;
+TEST_F(CounterPlan, PartlyFoldedBatchKeepsRemainder) {
+  PullsByRepository pending;
   for (int i = 0; i < 200; ++i) add_pulls(pending, "r" + std::to_string(i), digest("m").text(), "", {1, 1});
   fixture.must(putting("n1", "b1", take_batch(pending)));
   ASSERT_TRUE(pending.empty());
   ASSERT_TRUE(changes(folding()));
   ASSERT_EQ(fixture.now().pull_batches(10)->size(), 1U);
-  EXPECT_FALSE(changes(putting("n1", "b1", counts("r0", 1)))) << "what is left of it is the same batch";
+  EXPECT_FALSE(changes(putting("n1", "b1", counts("r0", 1)))) << "the remainder keeps the batch id";
   fold_all();
   for (int i = 0; i < 200; ++i) EXPECT_EQ(pulls("r" + std::to_string(i)), 1U) << i;
 }
 
-TEST_F(CounterPlan, TheEntriesPulledLongestAgoGoFirstAndTheTotalStays) {
-  pull_one_after_the_other(1200);
+TEST_F(CounterPlan, EvictsLeastRecentlyPulledEntriesAndKeepsTotal) {
+  pull_in_sequence(1200);
   const auto stats = fixture.now().stats(name("app")).value();
   EXPECT_EQ(stats->record.pulls, 1200U);
   EXPECT_EQ(stats->record.entries.size(), max_stats_entries);
@@ -169,19 +169,20 @@ TEST_F(CounterPlan, TheEntriesPulledLongestAgoGoFirstAndTheTotalStays) {
   EXPECT_TRUE(stats->record.entries.contains(digest("400").text()));
 }
 
-// Else a repository of many builds would forget the pulls of the tags that it keeps, and retention would remove them.
-TEST_F(CounterPlan, WhatIsGoneMakesRoomForWhatIsThere) {
+// Otherwise a repository with many builds would lose the pull times of its remaining tags, and retention would remove
+// them.
+TEST_F(CounterPlan, EvictsEntriesOfDeletedManifestsFirst) {
   fixture.put("app", "kept", testing::image({}), {"v1"});
-  PullsOf old;
+  PullsByRepository old;
   add_pulls(old, "app", digest("kept").text(), "v1", {1, 1});
   fixture.must(putting("n1", "b0", take_batch(old)));
   fold_all();
-  pull_one_after_the_other(1200);
+  pull_in_sequence(1200);
   const auto stats = fixture.now().stats(name("app")).value();
   EXPECT_EQ(stats->record.entries.size(), max_stats_entries);
   EXPECT_TRUE(stats->record.entries.contains(":v1"));
   EXPECT_TRUE(stats->record.entries.contains(digest("kept").text()));
-  EXPECT_EQ(stats->record.forgotten_ms, 0) << "nothing that is there was forgotten";
+  EXPECT_EQ(stats->record.forgotten_ms, 0) << "no entry of an existing manifest was evicted";
 }
 
 TEST_F(CounterPlan, OnlyTheNewestFoldedBatchesAreRemembered) {

@@ -1,44 +1,53 @@
-// Planners of what members do (commit table: signs of life, drain, leave, forget, layout, holds). Founding and starting
-// stand in plan.h. Rules and errors as there.
+// Planners for cluster membership: liveness leases, watermarks, drains and layout changes. Bootstrap and node start are
+// in plan.h, whose rules also apply here.
 #pragma once
 
 #include <string_view>
 
-#include "catalog/records/member_records.h"
 #include "catalog/plan/plan.h"
+#include "catalog/records/member_records.h"
 
 namespace hansa::catalog {
 
-inline constexpr std::uint64_t durable_copies = 2;  // W with two members or more (P1)
+inline constexpr std::uint64_t durable_copies = 2;  // The write quorum of a cluster with two or more members (P1).
 
-// alive/<id> with new figures, or taken again under a new lease after it was lost. conflict when node/<id> shows
-// another start than `alive.boot`: another process runs as this node, and this one must stop.
+// Updates alive/<id>, or recreates it under a new lease. Fails with ErrorCode::conflict if node/<id> belongs to a run
+// other than `alive.boot`. Another process is then running as this node, and the caller must stop.
 Result<Plan> plan_alive(const Planning& planning, std::string_view id, const AliveRecord& alive, meta::LeaseId lease);
 
-// holds/<id>. conflict as plan_alive, and when node/<id> has another disk.
-Result<Plan> plan_hold(const Planning& planning, std::string_view id, std::string_view boot, const ReplicationWatermark& mark);
+// Writes the node's watermark. Fails with ErrorCode::conflict as plan_alive() does, or if the node is registered with
+// another disk.
+Result<Plan> plan_put_watermark(const Planning& planning, std::string_view id, std::string_view boot,
+                                const ReplicationWatermark& watermark);
 
-// node/<id> becomes draining: none of its receipts counts from here on. Empty if it is. not_found: no such member.
-// referenced: fewer than two active members would stay.
+// Sets the node to draining, after which its receipts no longer count. The plan is empty if it is already draining.
+// Fails with ErrorCode::not_found for an unknown member, and with ErrorCode::referenced if fewer than two active
+// members would remain.
 Result<Plan> plan_drain(const Planning& planning, std::string_view id);
 
-// node/<id> is active again; its mark stands. One that has left already may start again, and is then a new member.
-// Empty if it does not drain. not_found: it was forgotten, or never was.
+// Sets a draining node back to active and keeps its watermark. If the node has already left, allows it to start again
+// as a new member. Fails with ErrorCode::not_found if the node is unknown or was forgotten.
 Result<Plan> plan_undrain(const Planning& planning, std::string_view id);
 
-// The end of a drain: node/<id> becomes gone, its mark and sign of life go. conflict, with the reason, unless the
-// layout is without it and every member of the layout is active and holds all that it names since that layout, what
-// its mark leaves out being held by W of them.
-Result<Plan> plan_leave(const Planning& planning, std::string_view id, const TaskHold& task);
+// Completes a drain: sets the node to gone and deletes its watermark and liveness lease. Fails with
+// ErrorCode::conflict, giving the reason, unless all of the following are true:
+// - The node is no longer in the layout.
+// - Every member of the layout is active and has a watermark at or after the layout's revision.
+// - Every exception of those watermarks is stored on a write quorum of members.
+Result<Plan> plan_leave(const Planning& planning, std::string_view id, const TaskLeadership& task);
 
-// The operator declares a dead member lost. conflict while it is alive; not_found: no such member; referenced: no
-// other is in the layout, or alive to come into it. The layout follows by the task's holder, and only then may W be 1.
+// Records the operator's decision that a dead member is permanently lost. The layout task removes it afterwards, and
+// only then can the write quorum drop to 1. Fails with ErrorCode::conflict while the node is alive, with
+// ErrorCode::not_found if it is unknown, and with ErrorCode::referenced if no other member is in the layout or is alive
+// and able to join it.
 Result<Plan> plan_forget(const Planning& planning, std::string_view id);
 
-// The next layout, if one is due; else empty. First out goes whoever is draining or gone, then in comes an active store
-// member; one at a time, and the next when all members hold everything. Who is gone goes, and one whose drain was taken
-// back returns, at once; so does a live newcomer come while fewer than W members serve. W = 2 once there are two
-// members; it sinks to 1 only when the layout shrinks to one member because the operator forgot the other (state gone).
-Result<Plan> plan_layout_change(const Planning& planning, const TaskHold& task);
+// Adds or removes one member, or returns an empty plan if no change is due. Draining members are removed before new
+// ones are added, and both wait until the members have replicated everything under the current layout. Three changes do
+// not wait: removing a member that is gone, adding back a member whose drain was undone, and adding a live node while
+// too few members are alive for the write quorum.
+//
+// The write quorum is 2 once there are two members. It drops to 1 only if the operator forgets all members but one.
+Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& task);
 
 }  // namespace hansa::catalog

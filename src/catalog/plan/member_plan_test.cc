@@ -1,4 +1,4 @@
-// Members: joins, drains and losses as rows of the commit table, and the records they write.
+// Tests of joining, draining and forgetting members, and of the member records.
 #include "catalog/plan/member_plan.h"
 
 #include <gtest/gtest.h>
@@ -8,8 +8,8 @@
 namespace hansa::catalog {
 namespace {
 
-using testing::Fixture;
 using testing::digest;
+using testing::Fixture;
 
 NodeRecord record_of(const std::string& id, const std::string& boot = "1") {
   NodeRecord record;
@@ -19,15 +19,16 @@ NodeRecord record_of(const std::string& id, const std::string& boot = "1") {
   return record;
 }
 
-// n1 as Fixture founded it, more members, and the leadership that layouts need.
+// Starts with member n1 and the task leadership that layout changes need.
 class Members : public ::testing::Test {
  protected:
   Members() {
     fixture.must([](const Planning& p) -> Result<Plan> {
-      return Plan{meta::Commit{p.operation, {}, {{"task/layout", encode_operation_id(p.operation), 0}}, {}}, std::nullopt};
+      return Plan{meta::Commit{p.operation, {}, {{"task/layout", encode_operation_id(p.operation), 0}}, {}},
+                  std::nullopt};
     });
     task = {"task/layout", fixture.now().get("task/layout").value()->create};
-    fixture.must(starting("n1", fixture.node_record()));  // founding gives no sign of life
+    fixture.must(starting("n1", fixture.node_record()));  // Bootstrap does not create a liveness lease.
   }
   Planner starting(const std::string& id, const NodeRecord& record) const {
     return [id, record](const Planning& p) { return plan_node_start(p, id, record); };
@@ -47,14 +48,16 @@ class Members : public ::testing::Test {
   Planner forgetting(const std::string& id) const {
     return [id](const Planning& p) { return plan_forget(p, id); };
   }
-  // The member's mark under the newest layout, as of now.
-  void hold(const std::string& id, std::vector<oci::Digest> but = {}) {
-    ReplicationWatermark mark;
+  // Writes a watermark for the current layout and revision.
+  void put_watermark(const std::string& id, std::vector<oci::Digest> exceptions = {}) {
+    ReplicationWatermark watermark;
     const auto node = fixture.now().node(id).value();
-    mark.disk = node->record.disk;
-    mark.at[layout().number] = fixture.now().revision();
-    mark.but = std::move(but);
-    fixture.must([id, mark, boot = node->record.boot](const Planning& p) { return plan_hold(p, id, boot, mark); });
+    watermark.disk = node->record.disk;
+    watermark.at[layout().number] = fixture.now().revision();
+    watermark.exceptions = std::move(exceptions);
+    fixture.must([id, watermark, boot = node->record.boot](const Planning& p) {
+      return plan_put_watermark(p, id, boot, watermark);
+    });
   }
   void end_lease(const std::string& id) {
     fixture.must([id](const Planning& p) -> Result<Plan> {
@@ -65,24 +68,24 @@ class Members : public ::testing::Test {
     fixture.must(starting(id, record_of(id)));
     fixture.must(changing());
   }
-  // n1 to n3, which all hold everything; n3 drains.
+  // Creates three fully replicated members, then starts to drain n3.
   void drain_third() {
     join("n2");
-    hold("n1");
-    hold("n2");
+    put_watermark("n1");
+    put_watermark("n2");
     join("n3");
-    for (const char* id : {"n1", "n2", "n3"}) hold(id);
+    for (const char* id : {"n1", "n2", "n3"}) put_watermark(id);
     fixture.must(draining("n3"));
   }
   ClusterLayout layout() { return fixture.now().layout().value()->record; }
-  std::string state(const std::string& id) { return fixture.now().node(id).value()->record.state; }
+  std::string state(const std::string& id) { return fixture.now().node(id).value()->record.state_name(); }
   bool changes() { return fixture.submit(changing()).value().changed; }
 
   Fixture fixture;
-  TaskHold task;
+  TaskLeadership task;
 };
 
-TEST_F(Members, TheSecondMemberRaisesTheCopiesToTwoAndTheyStay) {
+TEST_F(Members, SecondMemberRaisesWriteQuorumPermanently) {
   EXPECT_EQ(layout().write_copies, 1U);
   EXPECT_FALSE(changes());
   join("n2");
@@ -90,7 +93,7 @@ TEST_F(Members, TheSecondMemberRaisesTheCopiesToTwoAndTheyStay) {
   EXPECT_EQ(layout().previous, (std::vector<std::string>{"n1"}));
   EXPECT_EQ(layout().write_copies, 2U);
   end_lease("n2");
-  EXPECT_FALSE(changes());  // a silent member is no reason
+  EXPECT_FALSE(changes());  // A dead member is not removed automatically.
   EXPECT_EQ(fixture.refusal(fixture.linking("app", "x")), ErrorCode::conflict);
 }
 
@@ -98,15 +101,15 @@ TEST_F(Members, OneJoinsAtATime) {
   join("n2");
   fixture.must(starting("n3", record_of("n3")));
   EXPECT_FALSE(changes());
-  hold("n1");
+  put_watermark("n1");
   EXPECT_FALSE(changes());
-  hold("n2");
+  put_watermark("n2");
   EXPECT_TRUE(changes());
   EXPECT_EQ(layout().members.size(), 3U);
 }
 
-// n2 died before it had marked the layout, which is never settled then.
-TEST_F(Members, ANewcomerForWhomPushesWaitJoinsAtOnce) {
+// n2 dies before writing a watermark for the layout, so the layout never settles.
+TEST_F(Members, NodeNeededForQuorumJoinsImmediately) {
   join("n2");
   for (const char* id : {"n3", "n4", "n5"}) fixture.must(starting(id, record_of(id)));
   end_lease("n3");
@@ -115,68 +118,68 @@ TEST_F(Members, ANewcomerForWhomPushesWaitJoinsAtOnce) {
   EXPECT_TRUE(changes());
   EXPECT_EQ(layout().members, (std::vector<std::string>{"n1", "n2", "n4"}));
   EXPECT_EQ(layout().write_copies, 2U);
-  EXPECT_FALSE(changes()) << "nobody waits for n5";
+  EXPECT_FALSE(changes()) << "n5 is not needed for the quorum";
 }
 
-// A full disk is a reason to drain it.
-TEST_F(Members, WhoCannotHoldEverythingMayLeaveOnceTheOthersDo) {
+// For example, a member may be drained because its disk is full.
+TEST_F(Members, LaggingMemberLeavesOnceOthersAreReplicated) {
   drain_third();
   fixture.must(undraining("n3"));
   fixture.must(starting("n4", record_of("n4")));
-  ASSERT_TRUE(changes());  // a new layout, of which n3 never holds everything
+  ASSERT_TRUE(changes());  // n3 never writes a watermark for this layout.
   fixture.must(draining("n3"));
-  for (const char* id : {"n1", "n2"}) hold(id);
+  for (const char* id : {"n1", "n2"}) put_watermark(id);
   EXPECT_FALSE(changes());
-  hold("n4");
+  put_watermark("n4");
   EXPECT_TRUE(changes());
   EXPECT_EQ(layout().members, (std::vector<std::string>{"n1", "n2", "n4"}));
 }
 
 TEST_F(Members, AChangedAddressIsTheSameMember) {
   join("n2");
-  hold("n2");
+  put_watermark("n2");
   end_lease("n2");
   NodeRecord moved = record_of("n2", "2");
   moved.addresses.client = "https://elsewhere:443";
   fixture.must(starting("n2", moved));
   EXPECT_FALSE(changes());
-  EXPECT_TRUE(fixture.now().holds("n2").value());
+  EXPECT_TRUE(fixture.now().watermark("n2").value());
   EXPECT_EQ(fixture.now().node("n2").value()->record.addresses, moved.addresses);
 }
 
 TEST_F(Members, DrainNeedsTwoOthersThatAreActive) {
   join("n2");
   EXPECT_EQ(fixture.refusal(draining("n2")), ErrorCode::referenced);
-  EXPECT_EQ(fixture.refusal(draining("nobody")), ErrorCode::not_found);
+  EXPECT_EQ(fixture.refusal(draining("unknown")), ErrorCode::not_found);
 }
 
-TEST_F(Members, LeavesOnlyWhenTheOthersHoldEverything) {
+TEST_F(Members, LeavesOnlyWhenOthersAreReplicated) {
   drain_third();
-  EXPECT_EQ(fixture.refusal(leaving("n3")), ErrorCode::conflict);  // in the layout
+  EXPECT_EQ(fixture.refusal(leaving("n3")), ErrorCode::conflict);  // Still in the layout.
   EXPECT_TRUE(changes());
   EXPECT_EQ(layout().members.size(), 2U);
-  hold("n1");
-  EXPECT_EQ(fixture.refusal(leaving("n3")), ErrorCode::conflict);  // n2 says nothing under this layout
-  hold("n2");
+  put_watermark("n1");
+  EXPECT_EQ(fixture.refusal(leaving("n3")), ErrorCode::conflict);  // n2 has no watermark for this layout.
+  put_watermark("n2");
   fixture.must(leaving("n3"));
   EXPECT_EQ(state("n3"), "gone");
   EXPECT_EQ(fixture.now().mod_of(keys::alive("n3")).value(), 0U);
-  EXPECT_EQ(fixture.now().mod_of(keys::holds("n3")).value(), 0U);
+  EXPECT_EQ(fixture.now().mod_of(keys::watermark("n3")).value(), 0U);
 
-  // A machine that starts its services again after that must not take the drain back.
+  // An automatic restart of the drained node must not undo the drain.
   EXPECT_EQ(fixture.refusal(starting("n3", record_of("n3", "2"))), ErrorCode::denied);
   fixture.must(undraining("n3"));
   EXPECT_EQ(state("n3"), "gone");
   fixture.must(starting("n3", record_of("n3", "2")));
   EXPECT_EQ(state("n3"), "active");
-  EXPECT_EQ(fixture.refusal(undraining("nobody")), ErrorCode::not_found);
+  EXPECT_EQ(fixture.refusal(undraining("unknown")), ErrorCode::not_found);
 }
 
 TEST_F(Members, AnEmptyDiskTakesTheNameOfADrainedMember) {
   drain_third();
   EXPECT_TRUE(changes());
-  hold("n1");
-  hold("n2");
+  put_watermark("n1");
+  put_watermark("n2");
   fixture.must(leaving("n3"));
   NodeRecord fresh = record_of("n3", "2");
   fresh.disk = "another";
@@ -184,8 +187,8 @@ TEST_F(Members, AnEmptyDiskTakesTheNameOfADrainedMember) {
   EXPECT_EQ(state("n3"), "active");
 }
 
-// n2 died meanwhile, so that the newest layout is never settled, and a newcomer waits.
-TEST_F(Members, WhoseDrainIsTakenBackCountsAgainWhileAnotherIsDown) {
+// n2 is down, so the newest layout never settles and the new node n0 has to wait.
+TEST_F(Members, UndrainedMemberRejoinsWhileAnotherIsDown) {
   drain_third();
   EXPECT_TRUE(changes());
   EXPECT_EQ(layout().members.size(), 2U);
@@ -196,23 +199,23 @@ TEST_F(Members, WhoseDrainIsTakenBackCountsAgainWhileAnotherIsDown) {
   EXPECT_TRUE(changes());
   EXPECT_EQ(layout().members, (std::vector<std::string>{"n1", "n2", "n3"}));
   EXPECT_FALSE(changes());
-  EXPECT_EQ(fixture.refusal(undraining("nobody")), ErrorCode::not_found);
+  EXPECT_EQ(fixture.refusal(undraining("unknown")), ErrorCode::not_found);
 }
 
-TEST_F(Members, ABlobThatTooFewOthersHoldKeepsADrainWaiting) {
+TEST_F(Members, UnderReplicatedBlobBlocksDrain) {
   fixture.link("app", "rare");
   drain_third();
   EXPECT_TRUE(changes());
-  hold("n1", {digest("rare")});
-  hold("n2", {digest("rare")});
+  put_watermark("n1", {digest("rare")});
+  put_watermark("n2", {digest("rare")});
   EXPECT_EQ(fixture.refusal(leaving("n3")), ErrorCode::conflict);
-  hold("n2");
-  EXPECT_EQ(fixture.refusal(leaving("n3")), ErrorCode::conflict);  // one copy would be left
-  hold("n1");
+  put_watermark("n2");
+  EXPECT_EQ(fixture.refusal(leaving("n3")), ErrorCode::conflict);  // Only one replica would remain.
+  put_watermark("n1");
   fixture.must(leaving("n3"));
 }
 
-TEST_F(Members, OnlyADeadMemberIsForgottenAndThenOneCopyIsEnough) {
+TEST_F(Members, ForgetRequiresDeadMemberAndLowersQuorum) {
   join("n2");
   EXPECT_EQ(fixture.refusal(forgetting("n2")), ErrorCode::conflict);
   end_lease("n2");
@@ -224,8 +227,8 @@ TEST_F(Members, OnlyADeadMemberIsForgottenAndThenOneCopyIsEnough) {
   EXPECT_EQ(fixture.refusal(forgetting("n1")), ErrorCode::referenced);
 }
 
-// As after a restore on a bare machine, which serves a moment before the layout takes it in.
-TEST_F(Members, TheLastOfTheLayoutIsForgottenBesideALiveNewcomerWhichTakesItsPlace) {
+// This happens after a restore on a new machine, which serves briefly before it is added to the layout.
+TEST_F(Members, LastMemberCanBeForgottenIfLiveNodeReplacesIt) {
   end_lease("n1");
   fixture.must(starting("n2", record_of("n2")));
   end_lease("n2");
@@ -238,21 +241,21 @@ TEST_F(Members, TheLastOfTheLayoutIsForgottenBesideALiveNewcomerWhichTakesItsPla
   EXPECT_EQ(layout().write_copies, 1U);
 }
 
-TEST_F(Members, AForgottenMemberThatReturnsHoldsNothing) {
+TEST_F(Members, ForgottenMemberReturnsWithoutWatermark) {
   join("n2");
-  hold("n1");
-  hold("n2");
+  put_watermark("n1");
+  put_watermark("n2");
   end_lease("n2");
   fixture.must(forgetting("n2"));
   fixture.must(starting("n2", record_of("n2", "2")));
   EXPECT_EQ(state("n2"), "active");
-  EXPECT_FALSE(fixture.now().holds("n2").value());
+  EXPECT_FALSE(fixture.now().watermark("n2").value());
 }
 
-TEST_F(Members, ARestartEndsNoDrain) {
+TEST_F(Members, RestartDoesNotEndDrain) {
   join("n2");
-  hold("n1");
-  hold("n2");
+  put_watermark("n1");
+  put_watermark("n2");
   join("n3");
   fixture.must(draining("n3"));
   end_lease("n3");
@@ -260,7 +263,7 @@ TEST_F(Members, ARestartEndsNoDrain) {
   EXPECT_EQ(state("n3"), "draining");
 }
 
-TEST_F(Members, AnotherProcessOfTheSameNodeSilencesTheFirst) {
+TEST_F(Members, SecondProcessOfSameNodeLocksOutFirst) {
   join("n2");
   AliveRecord alive;
   alive.boot = "1";
@@ -269,42 +272,42 @@ TEST_F(Members, AnotherProcessOfTheSameNodeSilencesTheFirst) {
   fixture.must(renewing);
   EXPECT_EQ(fixture.now().alive("n2").value()->record.uploads, 3U);
   end_lease("n2");
-  fixture.must(renewing);  // taken again
+  fixture.must(renewing);  // Recreates the lease.
   end_lease("n2");
   fixture.must(starting("n2", record_of("n2", "2")));
   EXPECT_EQ(fixture.refusal(renewing), ErrorCode::conflict);
-  ReplicationWatermark mark;
-  mark.disk = "disk-n2";
-  EXPECT_EQ(fixture.refusal([mark](const Planning& p) { return plan_hold(p, "n2", "1", mark); }), ErrorCode::conflict);
+  ReplicationWatermark watermark;
+  watermark.disk = "disk-n2";
+  EXPECT_EQ(fixture.refusal([watermark](const Planning& p) { return plan_put_watermark(p, "n2", "1", watermark); }),
+            ErrorCode::conflict);
 }
 
-TEST_F(Members, ALostLeadershipChangesNoLayout) {
+TEST_F(Members, FormerLeaderCannotChangeLayout) {
   fixture.must(starting("n2", record_of("n2")));
-  const TaskHold old{"task/layout", task.create + 1000};
+  const TaskLeadership old{"task/layout", task.create + 1000};
   auto view = fixture.now();
   const Plan plan = plan_layout_change(Planning{view, "op", {}}, old).value();
   EXPECT_TRUE(fixture.conflicts(plan));
 }
 
-// What nothing names is owed by nobody; what several records name counts from the first.
-TEST_F(Members, SinceIsTheFirstRecordThatNamesABlob) {
-  EXPECT_EQ(fixture.now().since_of(digest("x")).value(), 0U);
+TEST_F(Members, ReferencedSinceIsRevisionOfFirstReference) {
+  EXPECT_EQ(fixture.now().referenced_since(digest("x")).value(), 0U);
   fixture.link("app", "x");
-  const Revision first = fixture.now().since_of(digest("x")).value();
+  const Revision first = fixture.now().referenced_since(digest("x")).value();
   EXPECT_NE(first, 0U);
   fixture.put("app", "m", testing::image({"x"}), {"v1"});
-  EXPECT_EQ(fixture.now().since_of(digest("x")).value(), first);
-  EXPECT_GT(fixture.now().since_of(digest("m")).value(), first);
-  auto page = fixture.now().named(0, 1);
+  EXPECT_EQ(fixture.now().referenced_since(digest("x")).value(), first);
+  EXPECT_GT(fixture.now().referenced_since(digest("m")).value(), first);
+  auto page = fixture.now().referenced_digests(0, 1);
   std::size_t seen = page->digests.size();
   while (page->next) {
-    page = fixture.now().named(*page->next, 1);
+    page = fixture.now().referenced_digests(*page->next, 1);
     seen += page->digests.size();
   }
   EXPECT_EQ(seen, 2U);
 }
 
-TEST(MemberRecords, TheFormBeforeMembersIsUnderstood) {
+TEST(MemberRecords, DecodesLegacyAddressList) {
   const auto old = decode_node(R"({"f":1,"op":"o","disk":"d","boot":"b","addresses":["http://a:1"],"role":"store"})");
   ASSERT_TRUE(old);
   EXPECT_EQ(old->addresses.client, "http://a:1");
@@ -313,17 +316,27 @@ TEST(MemberRecords, TheFormBeforeMembersIsUnderstood) {
   EXPECT_EQ(again->addresses, old->addresses);
 }
 
-TEST(MemberRecords, MarksComeBackAsTheyWereAndKeepWhatNewerVersionsAdd) {
-  ReplicationWatermark mark;
-  mark.disk = "d";
-  mark.at = {{3, 17}, {4, 20}};
-  mark.but = {digest("a")};
-  mark.extra = R"({"new":1})";
-  const auto back = decode_holds(encode(mark));
+TEST(MemberRecords, UnknownRoleAndStateAreWrittenBackUnchanged) {
+  const auto record = decode_node(R"({"f":1,"op":"o","role":"cache","state":"paused"})");
+  ASSERT_TRUE(record);
+  EXPECT_EQ(record->role, NodeRole::unknown);
+  EXPECT_EQ(record->state, NodeState::unknown);
+  const std::string text = encode(*record);
+  EXPECT_TRUE(text.contains(R"("role":"cache")")) << text;
+  EXPECT_TRUE(text.contains(R"("state":"paused")")) << text;
+}
+
+TEST(MemberRecords, WatermarkRoundTripsWithUnknownFields) {
+  ReplicationWatermark watermark;
+  watermark.disk = "d";
+  watermark.at = {{3, 17}, {4, 20}};
+  watermark.exceptions = {digest("a")};
+  watermark.extra = R"({"new":1})";
+  const auto back = decode_watermark(encode(watermark));
   ASSERT_TRUE(back);
-  EXPECT_EQ(back->at, mark.at);
-  EXPECT_EQ(back->but, mark.but);
-  EXPECT_EQ(back->extra, mark.extra);
+  EXPECT_EQ(back->at, watermark.at);
+  EXPECT_EQ(back->exceptions, watermark.exceptions);
+  EXPECT_EQ(back->extra, watermark.extra);
 }
 
 }  // namespace

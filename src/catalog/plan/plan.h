@@ -1,13 +1,16 @@
-// The planners: one per row of the commit table. Each reads one snapshot and returns the exact compares, puts and
-// deletes of one operation, or the refusal a client gets. Pure: the same snapshot and arguments give the same plan;
-// nothing is written. Catalog::submit carries plans out, plans anew after a conflict, and passes a barrier before
-// believing a refusal, so a planner may be called several times and must not keep what it saw.
+// Planners, one for each row of the commit table (docs/design/commit-table.md). A planner reads one snapshot and
+// returns either the compares, puts and deletes of one operation or the error for the client. Planners are pure
+// functions and write nothing. Catalog::submit() commits the plan and may call the planner several times, so a planner
+// must not keep state between calls.
 //
-// Rules in all of them: every key that is written is compared with its mod (0: absent), except `in/<name>`; pushes
-// compare `repo/<name>` and put `in/<name>`, whatever removes compares both and puts `repo/<name>` (H5); every value
-// carries the operation id (H8).
+// All planners follow these rules:
+// - Every written key except the push guard is compared with its mod revision (0 if it is absent).
+// - Manifest pushes compare the delete guard and write the push guard. Manifest and blob deletes and sweeps compare
+//   both guards and write the delete guard (H5).
+// - Every value contains the operation id (H8).
 //
-// Errors common to all: unavailable when the store was never founded (first start), and what the store reports.
+// Planners pass on store errors, and fail with ErrorCode::unavailable if they need the catalog to be bootstrapped and
+// it is not.
 #pragma once
 
 #include <functional>
@@ -16,8 +19,8 @@
 #include <string>
 #include <vector>
 
-#include "catalog/records/records.h"
 #include "catalog/query/snapshot.h"
+#include "catalog/records/records.h"
 #include "io/time.h"
 #include "meta/store.h"
 
@@ -25,42 +28,46 @@ namespace hansa::catalog {
 
 inline constexpr std::size_t max_tags_per_commit = 100;
 inline constexpr std::size_t max_sweep_records = 50;
-inline constexpr std::uint64_t renew_age = 2;   // ticks: HEAD and mount renew what nothing holds from this age on
-inline constexpr std::uint64_t sweep_age = 10;  // ticks: a sweep takes what nothing holds from this age on
+inline constexpr std::uint64_t renew_age = 2;   // Age in ticks at which HEAD and mount renew an unreferenced record.
+inline constexpr std::uint64_t sweep_age = 10;  // Age in ticks at which a sweep removes an unreferenced record.
 inline constexpr std::size_t ticks_per_grace = 8;
-inline constexpr std::size_t recent_ticks = 16;  // kept with every mod
+inline constexpr std::size_t recent_ticks = 16;  // Number of recent ticks whose history is never thinned out.
 
+// The input of a planner.
 struct Planning {
   Snapshot& view;
-  std::string operation;   // id of this attempt's commit
-  io::WallTime wall = {};  // for people only
+  std::string operation;   // Id of this attempt's commit.
+  io::WallTime wall = {};  // Informational only.
 };
 
 struct Plan {
-  std::optional<meta::Commit> commit;  // absent: nothing to do, the operation is done
-  // References that are too large for the record; the catalog supplies them to its view beside the commit.
+  std::optional<meta::Commit> commit;  // nullopt if there is nothing to do.
+  // A manifest whose references are too large for its record. The catalog passes it to the view with the commit.
   struct Supply {
     oci::RepositoryName repository;
     oci::Digest digest;
     std::shared_ptr<const oci::Manifest> manifest;
   };
   std::optional<Supply> supply;
-  // It creates nothing, so that where nobody knows whether it was carried out it may be planned anew.
+  // True if the plan creates nothing, so that it can safely be planned again after an unknown outcome.
   bool repeatable = false;
 };
 
 // ---- pushes -----------------------------------------------------------------------------------------------------
 
-// conflict when fewer than W receipts count (at most one tick old, their node active with that disk): renew them (H1).
+// Links an uploaded blob into a repository. A receipt counts if it is at most one tick old and its node is active with
+// the same disk. Fails with ErrorCode::conflict if fewer than the write quorum count; the caller should then renew the
+// receipts (H1).
 struct LinkUpload {
   oci::RepositoryName repository;
   oci::Digest digest;
   std::uint64_t size = 0;
-  std::vector<Receipt> receipts;
+  std::vector<ReplicaReceipt> receipts;
 };
 Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload);
 
-// not_found(blob) when the source does not have it (any more): open a session instead.
+// Links a blob from another repository. Fails with ErrorCode::not_found if the source does not contain it; the caller
+// should then start an upload session.
 struct Mount {
   oci::RepositoryName repository;
   oci::RepositoryName from;
@@ -68,63 +75,75 @@ struct Mount {
 };
 Result<Plan> plan_mount(const Planning& planning, const Mount& mount);
 
-// HEAD of a blob or a manifest by a caller who may push: re-puts what nothing holds at age >= renew_age (H6). The plan
-// is empty in nearly all cases. not_found(blob) / not_found(manifest).
+// Called for a HEAD request by a client that may push. Rewrites the record to reset its age if it is unreferenced and
+// at least renew_age ticks old (H6), so the plan is almost always empty. Fails with ErrorCode::not_found if the blob or
+// manifest is absent.
 Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
 Result<Plan> plan_renew_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
 
-// Errors: missing_reference(manifest) naming the first digest that is not there; precondition(manifest); whatever the
-// callbacks refuse with; conflict for receipts as plan_link; too_many(tag) over max_tags_per_commit.
+// Stores a manifest and its tags. Fails with
+// - ErrorCode::missing_reference for the first referenced digest that is absent,
+// - ErrorCode::precondition if `if_match` or `if_none_match` is violated,
+// - ErrorCode::conflict if there are too few receipts, as plan_link() does,
+// - ErrorCode::too_many if there are more than max_tags_per_commit tags,
+// - any error that a callback returns.
 struct ManifestPut {
   oci::RepositoryName repository;
   oci::Digest digest;
   std::shared_ptr<const oci::Manifest> manifest;
   std::vector<oci::Tag> tags;
-  std::vector<Receipt> receipts;  // of the body
+  std::vector<ReplicaReceipt> receipts;  // For the manifest body.
   std::string user;
-  std::optional<oci::Digest> if_match;  // every named tag must have this digest now
-  bool if_none_match = false;           // no named tag (without tags: the manifest) may exist
-  // Rights and immutability, decided in the snapshot and made true by the compares. `current`: what the tag shows now,
-  // null if nothing. Absent callbacks allow everything.
+  std::optional<oci::Digest> if_match;  // Every tag in `tags` must currently point to this digest.
+  bool if_none_match = false;  // No tag in `tags` may exist. If there are no tags, the manifest must not exist.
+  // Checks for permissions and immutability. They see the snapshot, and the commit's compares keep their decision
+  // valid. `current` is the tag's current digest, or null. An empty callback allows everything.
   std::function<Result<void>(const oci::Tag&, const oci::Digest* current)> may_put_tag;
-  std::function<Result<void>(bool exists)> may_put_manifest;  // asked once, also when tags are put
+  std::function<Result<void>(bool exists)> may_put_manifest;  // Called once, whether or not there are tags.
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);
 
-// Puts the record of a manifest again with its references from the body (see View, unloaded). Empty if loaded.
+// Rewrites a manifest or tombstone record to load its references into the view (see View). The plan is empty if they
+// are already loaded.
 Result<Plan> plan_load_references(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
                                   std::shared_ptr<const oci::Manifest> manifest);
 
 // ---- removals ---------------------------------------------------------------------------------------------------
 
-// not_found(tag). `if_match`: precondition(tag) when it shows another digest.
+// Fails with ErrorCode::not_found, or with ErrorCode::precondition if the tag does not point to `if_match`.
 Result<Plan> plan_delete_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
                              const std::optional<oci::Digest>& if_match = std::nullopt);
-// not_found(manifest); referenced(manifest) while an index of the repository lists it. Tags beyond max_tags_per_commit
-// are invisible at once and swept later (H13).
+// Replaces the manifest with a tombstone and deletes its tags. Tags that do not fit in the commit become invisible
+// immediately and are swept later (H13). Fails with ErrorCode::not_found, or with ErrorCode::referenced if an index in
+// the repository lists the manifest.
 Result<Plan> plan_delete_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
-// not_found(blob); referenced(blob) while a manifest of the repository holds it or has this digest.
+// Fails with ErrorCode::not_found, or with ErrorCode::referenced if the blob is a manifest in the repository or is
+// referenced by one.
 Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
 
-struct TaskHold {  // leadership that every commit of a task compares
+// Identifies the leadership of a background task. Every commit of the task compares it, so a former leader cannot
+// commit.
+struct TaskLeadership {
   std::string key;
   Revision create = 0;
 };
-// Removes those of `items` (at most max_sweep_records are looked at) that are still sweepable in this snapshot. Empty
-// when none is.
+// Removes up to max_sweep_records of `items` that are still sweepable in this snapshot. The plan is empty if none is.
 Result<Plan> plan_sweep(const Planning& planning, const oci::RepositoryName& name, const std::vector<SweepItem>& items,
-                        const SweepRules& rules, const std::optional<TaskHold>& task = std::nullopt);
+                        const SweepRules& rules, const std::optional<TaskLeadership>& task = std::nullopt);
 
-// ---- members and the slow clock ---------------------------------------------------------------------------------
+// ---- members and the GC clock -----------------------------------------------------------------------------------
 
-// Founds the catalog: tick 1, layout 1 = {id} with W 1, node/<id>. exists when someone founded it already.
-Result<Plan> plan_first_start(const Planning& planning, std::string_view id, const NodeRecord& node,
-                              io::Duration tick_length);
-// node/<id> and alive/<id> of a start or a join; addresses may have changed. A new disk, or a member that was gone,
-// voids holds/<id>; a drain goes on. conflict while another process is alive as `id`; denied: this disk was drained.
+// Creates tick 1, node/<id>, and layout 1 with this node as its only member and a write quorum of 1. Fails with
+// ErrorCode::exists if the catalog is already bootstrapped.
+Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const NodeRecord& node,
+                            io::Duration tick_length);
+// Registers a starting or joining node by writing node/<id> and alive/<id>. Deletes the node's watermark if it has a
+// new disk or was gone. A draining node keeps draining. Fails with ErrorCode::conflict while another process is alive
+// as `id`, and with ErrorCode::denied if this disk was drained.
 Result<Plan> plan_node_start(const Planning& planning, std::string_view id, const NodeRecord& node,
                              meta::LeaseId lease = 0);
-// Begins the tick after `current`; empty if someone else did. Only after one tick length measured on a monotonic clock.
+// Begins the tick after `current`. The plan is empty if another node already did. REQUIRES: `tick_length` has passed on
+// the caller's monotonic clock.
 Result<Plan> plan_tick(const Planning& planning, TickNumber current, io::Duration tick_length);
 
 }  // namespace hansa::catalog

@@ -15,27 +15,28 @@ Error no_member(std::string_view id) {
                     "there is no member " + std::string(id) + "; `hansa cluster status` lists them");
 }
 
-Result<Node> need_node(const Planning& planning, std::string_view id) {
+Result<Node> require_node(const Planning& planning, std::string_view id) {
   HANSA_TRY(auto node, planning.view.node(id));
   if (node && node->record.drained) {
     return make_error(ErrorCode::not_found, "node " + std::string(id) + " was drained and has left; it may be stopped");
   }
-  if (!node || node->record.state == "gone") return no_member(id);
+  if (!node || node->record.state == NodeState::gone) return no_member(id);
   return *std::move(node);
 }
 
-Result<Node> need_own_start(const Planning& planning, std::string_view id, std::string_view boot) {
-  HANSA_TRY(auto node, need_node(planning, id));
+Result<Node> require_own_run(const Planning& planning, std::string_view id, std::string_view boot) {
+  HANSA_TRY(auto node, require_node(planning, id));
   if (node.record.boot == boot) return node;
-  return make_error(ErrorCode::conflict,
-                    "another process was started as node " + std::string(id) +
-                        " since this one; this one gives no receipts any more. Stop it, and give each its own directory");
+  return make_error(ErrorCode::conflict, "another process was started as node " + std::string(id) +
+                                             " after this one, so this process can no longer issue receipts; stop it, "
+                                             "and give each process its own data directory");
 }
 
-Result<Stored<ClusterLayout>> need_layout(const Planning& planning) {
+Result<Stored<ClusterLayout>> require_layout(const Planning& planning) {
   HANSA_TRY(auto layout, planning.view.layout());
   if (!layout)
-    return make_error(ErrorCode::unavailable, "the catalog has no layout yet: the first start is not done");
+    return make_error(ErrorCode::unavailable,
+                      "the catalog has no cluster layout yet because bootstrap has not finished");
   return *std::move(layout);
 }
 
@@ -44,13 +45,14 @@ bool contains(const std::vector<std::string>& members, std::string_view id) {
 }
 
 bool may_join(const Member& node, const ClusterLayout& layout) {
-  return !contains(layout.members, node.id) && node.record.state == "active" && node.record.role == "store";
+  return !contains(layout.members, node.id) && node.record.state == NodeState::active &&
+         node.record.role == NodeRole::store;
 }
 
 }  // namespace
 
 Result<Plan> plan_alive(const Planning& planning, std::string_view id, const AliveRecord& alive, meta::LeaseId lease) {
-  HANSA_TRY(const auto node, need_own_start(planning, id, alive.boot));
+  HANSA_TRY(const auto node, require_own_run(planning, id, alive.boot));
   HANSA_TRY(const Revision before, planning.view.mod_of(keys::alive(id)));
   AliveRecord record = alive;
   record.operation = planning.operation;
@@ -60,46 +62,48 @@ Result<Plan> plan_alive(const Planning& planning, std::string_view id, const Ali
   return std::move(draft).plan();
 }
 
-Result<Plan> plan_hold(const Planning& planning, std::string_view id, std::string_view boot, const ReplicationWatermark& mark) {
-  HANSA_TRY(const auto node, need_own_start(planning, id, boot));
-  if (node.record.disk != mark.disk) {
+Result<Plan> plan_put_watermark(const Planning& planning, std::string_view id, std::string_view boot,
+                                const ReplicationWatermark& watermark) {
+  HANSA_TRY(const auto node, require_own_run(planning, id, boot));
+  if (node.record.disk != watermark.disk) {
     return make_error(ErrorCode::conflict, "node " + std::string(id) + " is registered with another disk; restart it");
   }
-  if (mark.but.size() > max_exceptions) {
-    return make_error(ErrorCode::too_many, "the mark of node " + std::string(id) + " would leave out " +
-                                               std::to_string(mark.but.size()) + " blobs, over " +
-                                               std::to_string(max_exceptions));
+  if (watermark.exceptions.size() > max_exceptions) {
+    return make_error(ErrorCode::too_many, "the watermark of node " + std::string(id) + " would have " +
+                                               std::to_string(watermark.exceptions.size()) +
+                                               " exceptions; the limit is " + std::to_string(max_exceptions));
   }
-  HANSA_TRY(const auto before, planning.view.holds(id));
-  ReplicationWatermark record = mark;
+  HANSA_TRY(const auto before, planning.view.watermark(id));
+  ReplicationWatermark record = watermark;
   record.operation = planning.operation;
   if (before && record.extra.empty()) record.extra = before->record.extra;
   Draft draft(planning.operation);
   draft.same(keys::node(id), node.mod);
-  draft.same(keys::holds(id), before ? before->mod : 0).put(keys::holds(id), encode(record));
+  draft.same(keys::watermark(id), before ? before->mod : 0).put(keys::watermark(id), encode(record));
   return std::move(draft).plan();
 }
 
 Result<Plan> plan_drain(const Planning& planning, std::string_view id) {
-  HANSA_TRY(auto node, need_node(planning, id));
-  if (node.record.state == "draining") return Plan{};
-  HANSA_TRY(const auto layout, need_layout(planning));
+  HANSA_TRY(auto node, require_node(planning, id));
+  if (node.record.state == NodeState::draining) return Plan{};
+  HANSA_TRY(const auto layout, require_layout(planning));
   std::size_t others = 0;
   Draft draft(planning.operation);
   for (const std::string& member : layout.record.members) {
     if (member == id) continue;
     HANSA_TRY(const auto record, planning.view.node(member));
-    if (!record || record->record.state != "active") continue;
-    draft.same(keys::node(member), record->mod);  // no two members drain because each relied on the other
+    if (!record || record->record.state != NodeState::active) continue;
+    // Prevents two concurrent drains from each relying on the other member.
+    draft.same(keys::node(member), record->mod);
     ++others;
   }
   if (others < durable_copies) {
     return make_error(ErrorCode::referenced,
                       "without node " + std::string(id) +
-                          " fewer than two active members would hold everything; add "
-                          "another first, or stop it and `hansa cluster forget` it to run with one copy");
+                          " fewer than two active members would remain; add another member first, or stop this one "
+                          "and `hansa cluster forget` it to run with one replica");
   }
-  node.record.state = "draining";
+  node.record.state = NodeState::draining;
   node.record.operation = planning.operation;
   draft.same(keys::node(id), node.mod).put(keys::node(id), encode(node.record));
   return std::move(draft).plan();
@@ -108,9 +112,9 @@ Result<Plan> plan_drain(const Planning& planning, std::string_view id) {
 Result<Plan> plan_undrain(const Planning& planning, std::string_view id) {
   HANSA_TRY(auto node, planning.view.node(id));
   const bool has_left = node && node->record.drained;
-  if (!node || (node->record.state == "gone" && !has_left)) return no_member(id);
-  // Put also where the view shows it active: a drain may be on its way (H8).
-  if (!has_left) node->record.state = "active";  // else its next start makes it that
+  if (!node || (node->record.state == NodeState::gone && !has_left)) return no_member(id);
+  // Write the record even if the view shows it as active, because a drain commit may still be in transit (H8).
+  if (!has_left) node->record.state = NodeState::active;  // A node that has left becomes active at its next start.
   node->record.drained = false;
   node->record.operation = planning.operation;
   Draft draft(planning.operation);
@@ -120,25 +124,25 @@ Result<Plan> plan_undrain(const Planning& planning, std::string_view id) {
 
 namespace {
 
-Error waits(std::string_view id, std::string why) {
-  return make_error(ErrorCode::conflict, "node " + std::string(id) + " cannot leave yet: " + std::move(why));
+Error cannot_leave(std::string_view id, std::string reason) {
+  return make_error(ErrorCode::conflict, "node " + std::string(id) + " cannot leave yet: " + std::move(reason));
 }
 
-using Marks = std::vector<std::tuple<std::string, NodeRecord, ReplicationWatermark>>;
+using MemberWatermarks = std::vector<std::tuple<std::string, NodeRecord, ReplicationWatermark>>;
 
-// Every blob that a mark leaves out must be held by as many members of the layout as a push needs.
-Result<void> check_left_out(const Planning& planning, std::string_view id, const ClusterLayout& layout,
-                            const Marks& marks) {
-  for (const auto& [member, ignored, mark] : marks) {
-    for (const oci::Digest& digest : mark.but) {
-      HANSA_TRY(const Revision since, planning.view.since_of(digest));
+// Checks that every exception of every watermark is stored on a write quorum of layout members.
+Result<void> check_exceptions(const Planning& planning, std::string_view id, const ClusterLayout& layout,
+                              const MemberWatermarks& watermarks) {
+  for (const auto& [member, ignored, watermark] : watermarks) {
+    for (const oci::Digest& digest : watermark.exceptions) {
+      HANSA_TRY(const Revision since, planning.view.referenced_since(digest));
       if (since == 0) continue;
-      const auto holders = std::ranges::count_if(marks, [&](const auto& other) {
-        return holds_digest(std::get<0>(other), std::get<1>(other), std::get<2>(other), layout, digest, since);
+      const auto replicas = std::ranges::count_if(watermarks, [&](const auto& other) {
+        return watermark_covers(std::get<0>(other), std::get<1>(other), std::get<2>(other), layout, digest, since);
       });
-      if (static_cast<std::uint64_t>(holders) < layout.write_copies) {
-        return waits(id, std::to_string(holders) + " of " + std::to_string(layout.write_copies) +
-                             " needed members hold " + digest.text());
+      if (static_cast<std::uint64_t>(replicas) < layout.write_copies) {
+        return cannot_leave(id, std::to_string(replicas) + " of " + std::to_string(layout.write_copies) +
+                                    " required members have " + digest.text());
       }
     }
   }
@@ -147,32 +151,34 @@ Result<void> check_left_out(const Planning& planning, std::string_view id, const
 
 }  // namespace
 
-Result<Plan> plan_leave(const Planning& planning, std::string_view id, const TaskHold& task) {
-  HANSA_TRY(auto node, need_node(planning, id));
-  if (node.record.state != "draining") return waits(id, "it is not draining");
-  HANSA_TRY(const auto layout, need_layout(planning));
-  if (contains(layout.record.members, id)) return waits(id, "the layout still counts on it");
+Result<Plan> plan_leave(const Planning& planning, std::string_view id, const TaskLeadership& task) {
+  HANSA_TRY(auto node, require_node(planning, id));
+  if (node.record.state != NodeState::draining) return cannot_leave(id, "it is not draining");
+  HANSA_TRY(const auto layout, require_layout(planning));
+  if (contains(layout.record.members, id)) return cannot_leave(id, "it is still in the layout");
   Draft draft(planning.operation);
   draft.same_create(task.key, task.create).same(std::string(keys::layout), layout.mod);
-  Marks marks;
+  MemberWatermarks watermarks;
   for (const std::string& member : layout.record.members) {
     HANSA_TRY(auto other, planning.view.node(member));
-    HANSA_TRY(auto mark, planning.view.holds(member));
-    if (!other || other->record.state != "active") return waits(id, "member " + member + " is not active");
-    if (!mark || mark->record.disk != other->record.disk) return waits(id, "member " + member + " is still filling");
-    const auto at = mark->record.at.find(layout.record.number);
-    if ((at == mark->record.at.end() || at->second < layout.mod) && !mutant(Mutant::drained_too_early)) {
-      return waits(id, "member " + member + " does not hold everything yet");
+    HANSA_TRY(auto watermark, planning.view.watermark(member));
+    if (!other || other->record.state != NodeState::active)
+      return cannot_leave(id, "member " + member + " is not active");
+    if (!watermark || watermark->record.disk != other->record.disk)
+      return cannot_leave(id, "member " + member + " is still backfilling");
+    const auto at = watermark->record.at.find(layout.record.number);
+    if ((at == watermark->record.at.end() || at->second < layout.mod) && !mutant(Mutant::drained_too_early)) {
+      return cannot_leave(id, "member " + member + " has not replicated all blobs yet");
     }
-    draft.same(keys::node(member), other->mod).same(keys::holds(member), mark->mod);
-    marks.emplace_back(member, std::move(other->record), std::move(mark->record));
+    draft.same(keys::node(member), other->mod).same(keys::watermark(member), watermark->mod);
+    watermarks.emplace_back(member, std::move(other->record), std::move(watermark->record));
   }
-  HANSA_CHECK(check_left_out(planning, id, layout.record, marks));
-  node.record.state = "gone";
+  HANSA_CHECK(check_exceptions(planning, id, layout.record, watermarks));
+  node.record.state = NodeState::gone;
   node.record.drained = true;
   node.record.operation = planning.operation;
   draft.same(keys::node(id), node.mod).put(keys::node(id), encode(node.record));
-  for (const std::string& key : {keys::holds(id), keys::alive(id)}) {
+  for (const std::string& key : {keys::watermark(id), keys::alive(id)}) {
     HANSA_TRY(const Revision mod, planning.view.mod_of(key));
     if (mod != 0) draft.same(key, mod).remove(key);
   }
@@ -180,47 +186,48 @@ Result<Plan> plan_leave(const Planning& planning, std::string_view id, const Tas
 }
 
 Result<Plan> plan_forget(const Planning& planning, std::string_view id) {
-  HANSA_TRY(auto node, need_node(planning, id));
+  HANSA_TRY(auto node, require_node(planning, id));
   HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(id)));
   if (alive != 0) {
-    return make_error(ErrorCode::conflict, "node " + std::string(id) +
-                                               " is alive; drain it instead, or stop it and wait for its lease to end");
+    return make_error(
+        ErrorCode::conflict,
+        "node " + std::string(id) + " is alive; drain it instead, or stop it and wait for its lease to expire");
   }
-  HANSA_TRY(const auto layout, need_layout(planning));
+  HANSA_TRY(const auto layout, require_layout(planning));
   bool other = false;
   Draft draft(planning.operation);
   HANSA_TRY(const auto nodes, planning.view.nodes());
   for (const Member& member : nodes) {
-    if (member.id == id || member.record.state != "active") continue;
-    // One that lives serves before the layout has taken it in, which is only a matter of time then (ADR 11).
-    HANSA_TRY(const Revision sign, planning.view.mod_of(keys::alive(member.id)));
-    const bool comes = sign != 0 && may_join(member, layout.record);
-    if (!comes && !contains(layout.record.members, member.id)) continue;
+    if (member.id == id || member.record.state != NodeState::active) continue;
+    // A live node serves requests before it is added to the layout, which is then certain to follow (ADR 11).
+    HANSA_TRY(const Revision alive_mod, planning.view.mod_of(keys::alive(member.id)));
+    const bool joining = alive_mod != 0 && may_join(member, layout.record);
+    if (!joining && !contains(layout.record.members, member.id)) continue;
     draft.same(keys::node(member.id), member.mod);
     other = true;
   }
   if (!other) return make_error(ErrorCode::referenced, "node " + std::string(id) + " is the only member left");
-  node.record.state = "gone";
+  node.record.state = NodeState::gone;
   node.record.operation = planning.operation;
   draft.same(keys::node(id), node.mod).put(keys::node(id), encode(node.record));
   draft.same(keys::alive(id), 0);
-  HANSA_TRY(const Revision holds, planning.view.mod_of(keys::holds(id)));
-  if (holds != 0) draft.same(keys::holds(id), holds).remove(keys::holds(id));
+  HANSA_TRY(const Revision watermark, planning.view.mod_of(keys::watermark(id)));
+  if (watermark != 0) draft.same(keys::watermark(id), watermark).remove(keys::watermark(id));
   return std::move(draft).plan();
 }
 
 namespace {
 
-struct Due {  // the one change of the members
+struct LayoutChange {  // At most one of `leaves` and `joins` is set.
   const Member* leaves = nullptr;
   const Member* joins = nullptr;
-  bool at_once = false;  // whatever the others still owe
+  bool immediate = false;  // True if the change does not wait for pending replication.
 };
 
-// A live member outside the layout, if too few inside can give receipts; else null. The layout is never settled if one
-// of them died before its mark (ADR 11).
-Result<const Member*> awaited_by_pushes(const Planning& planning, const std::vector<Member>& nodes,
-                                        const ClusterLayout& layout) {
+// Returns a live node outside the layout if too few members can issue receipts, and null otherwise. Waiting would not
+// help, because the layout never settles if a member died before writing its watermark (ADR 11).
+Result<const Member*> member_needed_for_quorum(const Planning& planning, const std::vector<Member>& nodes,
+                                               const ClusterLayout& layout) {
   std::uint64_t serving = 0;
   const Member* newcomer = nullptr;
   for (const Member& node : nodes) {
@@ -232,53 +239,55 @@ Result<const Member*> awaited_by_pushes(const Planning& planning, const std::vec
   return serving < layout.write_copies ? newcomer : nullptr;
 }
 
-// Whoever is gone goes first, then comes back whose drain was taken back, or comes for whom pushes wait; then goes
-// whoever drains, unless nobody would stay; then a newcomer comes, when nobody is owed.
-Result<Due> due_change(const Planning& planning, const std::vector<Member>& nodes, const ClusterLayout& layout) {
+// Chooses the next change, in this order of priority: remove a member that is gone, add back one whose drain was
+// undone, add one that the write quorum needs, remove a draining member if enough others remain, add a new member.
+Result<LayoutChange> next_change(const Planning& planning, const std::vector<Member>& nodes,
+                                 const ClusterLayout& layout) {
   const auto inside = [&](const Member& node) { return contains(layout.members, node.id); };
-  const auto may_come = [&](const Member& node) { return may_join(node, layout); };
+  const auto can_join = [&](const Member& node) { return may_join(node, layout); };
   for (const Member& node : nodes) {
-    if (inside(node) && node.record.state == "gone" && layout.members.size() > 1) return Due{&node, nullptr, true};
+    if (inside(node) && node.record.state == NodeState::gone && layout.members.size() > 1)
+      return LayoutChange{&node, nullptr, true};
   }
   for (const Member& node : nodes) {
-    if (!may_come(node)) continue;
-    // Only who was inside has a mark, and who left has none any more. Pushes may be waiting for this one.
-    HANSA_TRY(const auto mark, planning.view.holds(node.id));
-    if (mark && mark->record.disk == node.record.disk) return Due{nullptr, &node, true};
+    if (!can_join(node)) continue;
+    // Only a former layout member that has not left has a watermark. Pushes may be waiting for it.
+    HANSA_TRY(const auto watermark, planning.view.watermark(node.id));
+    if (watermark && watermark->record.disk == node.record.disk) return LayoutChange{nullptr, &node, true};
   }
-  const auto newcomer = std::ranges::find_if(nodes, may_come);
+  const auto newcomer = std::ranges::find_if(nodes, can_join);
   if (newcomer != nodes.end()) {
-    HANSA_TRY(const Member* awaited, awaited_by_pushes(planning, nodes, layout));
-    if (awaited != nullptr) return Due{nullptr, awaited, true};
+    HANSA_TRY(const Member* awaited, member_needed_for_quorum(planning, nodes, layout));
+    if (awaited != nullptr) return LayoutChange{nullptr, awaited, true};
   }
   for (const Member& node : nodes) {
-    if (inside(node) && node.record.state == "draining" && layout.members.size() > durable_copies) {
-      return Due{&node, nullptr, false};
+    if (inside(node) && node.record.state == NodeState::draining && layout.members.size() > durable_copies) {
+      return LayoutChange{&node, nullptr, false};
     }
   }
-  return newcomer == nodes.end() ? Due{} : Due{nullptr, &*newcomer, false};
+  return newcomer == nodes.end() ? LayoutChange{} : LayoutChange{nullptr, &*newcomer, false};
 }
 
-// Whether every member of the layout but `leaver` holds all that the catalog named when the layout began. Who is to
-// leave may never do so: its disk is full.
+// Returns true if every member except `leaver` has everything that was referenced when the layout was created. The
+// leaver is exempt because it may never get there, for example if its disk is full.
 Result<bool> settled(const Planning& planning, const Stored<ClusterLayout>& layout, const Member* leaver) {
   for (const std::string& member : layout.record.members) {
     if (leaver != nullptr && leaver->id == member) continue;
     HANSA_TRY(const auto node, planning.view.node(member));
-    HANSA_TRY(const auto mark, planning.view.holds(member));
-    if (!node || !mark || mark->record.disk != node->record.disk) return false;
-    const auto at = mark->record.at.find(layout.record.number);
-    if (at == mark->record.at.end() || at->second < layout.mod) return false;
+    HANSA_TRY(const auto watermark, planning.view.watermark(member));
+    if (!node || !watermark || watermark->record.disk != node->record.disk) return false;
+    const auto at = watermark->record.at.find(layout.record.number);
+    if (at == watermark->record.at.end() || at->second < layout.mod) return false;
   }
   return true;
 }
 
 }  // namespace
 
-Result<Plan> plan_layout_change(const Planning& planning, const TaskHold& task) {
-  HANSA_TRY(auto layout, need_layout(planning));
+Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& task) {
+  HANSA_TRY(auto layout, require_layout(planning));
   HANSA_TRY(const auto nodes, planning.view.nodes());
-  HANSA_TRY(const Due due, due_change(planning, nodes, layout.record));
+  HANSA_TRY(const LayoutChange due, next_change(planning, nodes, layout.record));
   const Member* changed = due.joins != nullptr ? due.joins : due.leaves;
   if (changed == nullptr) return Plan{};
   ClusterLayout next = layout.record;
@@ -289,9 +298,9 @@ Result<Plan> plan_layout_change(const Planning& planning, const TaskHold& task) 
     std::erase(next.members, changed->id);
   }
   std::ranges::sort(next.members);
-  // A live member goes, and a newcomer comes, only when the layout before is settled; one that is dead goes at once.
-  const bool founding = layout.record.members.size() == 1;
-  if (!due.at_once && !founding) {
+  // Unless the change is urgent or the layout has a single member, wait until the current layout is settled.
+  const bool single_member = layout.record.members.size() == 1;
+  if (!due.immediate && !single_member) {
     HANSA_TRY(const bool ready, settled(planning, layout, due.leaves));
     if (!ready) return Plan{};
   }

@@ -7,15 +7,15 @@ namespace hansa::catalog {
 
 namespace {
 
-// Keeps the last `recent_ticks`, then the fewer the older: of marks that are a to 2a ticks old those whose numbers a
-// power of two divides, about a / recent_ticks. So an age is late by a tick in sixteen at most, whatever it is, and
-// what was kept once is kept or dropped by its age alone.
+// Thins out the tick history. Keeps all recent ticks and, at age a, every tick whose number is a multiple of a power of
+// two close to a / recent_ticks. A computed age is therefore at most a sixteenth too low, and whether an entry is kept
+// depends only on its number and age.
 std::vector<TickEntry> thinned(const std::vector<TickEntry>& past, TickNumber now) {
   std::vector<TickEntry> kept;
-  for (const TickEntry& mark : past) {
-    const TickNumber age = now - mark.number;
+  for (const TickEntry& entry : past) {
+    const TickNumber age = now - entry.number;
     const TickNumber every = std::bit_floor(std::max<TickNumber>(age / recent_ticks, 1));
-    if (mark.number % every == 0) kept.push_back(mark);
+    if (entry.number % every == 0) kept.push_back(entry);
   }
   return kept;
 }
@@ -26,12 +26,13 @@ std::int64_t milliseconds(io::Duration duration) {
 
 }  // namespace
 
-Result<Plan> plan_first_start(const Planning& planning, std::string_view id, const NodeRecord& node,
-                              io::Duration tick_length) {
+Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const NodeRecord& node,
+                            io::Duration tick_length) {
   HANSA_TRY(const auto tick, planning.view.tick());
   HANSA_TRY(const auto layout, planning.view.layout());
   HANSA_TRY(const auto self, planning.view.node(id));
-  if (tick || layout || self) return make_error(ErrorCode::exists, "the catalog was founded already: join it");
+  if (tick || layout || self)
+    return make_error(ErrorCode::exists, "the catalog is already bootstrapped; join the cluster instead");
   TickRecord first;
   first.operation = planning.operation;
   first.number = 1;
@@ -54,41 +55,42 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
                              meta::LeaseId lease) {
   HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(id)));
   if (alive != 0) {
-    return make_error(ErrorCode::conflict, "another process runs as node " + std::string(id) +
-                                               "; stop it, or wait until its lease has run out");
+    return make_error(ErrorCode::conflict, "the liveness lease of node " + std::string(id) +
+                                               " is still held; after a crash it expires by itself within seconds, and "
+                                               "if it does not, stop the other process that uses this node id");
   }
   HANSA_TRY(const auto before, planning.view.node(id));
   if (before && before->record.drained && before->record.disk == node.disk) {
-    return make_error(
-        ErrorCode::denied,
-        "node " + std::string(id) +
-            " was drained and has left the cluster; to let it take part again, run `hansa cluster undrain " +
-            std::string(id) + "` on a member, then start it");
+    return make_error(ErrorCode::denied,
+                      "node " + std::string(id) +
+                          " was drained and has left the cluster; to let it rejoin, run `hansa cluster undrain " +
+                          std::string(id) + "` on a member, then start it");
   }
   NodeRecord record = node;
   record.operation = planning.operation;
   if (before && record.extra.empty()) record.extra = before->record.extra;
-  if (before && before->record.state == "draining") record.state = before->record.state;  // a restart ends no drain
+  // A restart does not end a drain.
+  if (before && before->record.state == NodeState::draining) record.state = before->record.state;
   Draft draft(planning.operation);
   draft.same(keys::node(id), before ? before->mod : 0).put(keys::node(id), encode(record));
   AliveRecord first;
   first.operation = planning.operation;
   first.boot = node.boot;
   draft.same(keys::alive(id), 0).put(keys::alive(id), encode(first), lease);
-  // Who left comes back as a new member: nothing is believed of its disk.
-  if (!before || before->record.disk != node.disk || before->record.state == "gone") {
-    HANSA_TRY(const Revision holds, planning.view.mod_of(keys::holds(id)));
-    if (holds != 0) draft.same(keys::holds(id), holds).remove(keys::holds(id));
+  // A node that left, or has a new disk, returns as a new member, so its old watermark is invalid.
+  if (!before || before->record.disk != node.disk || before->record.state == NodeState::gone) {
+    HANSA_TRY(const Revision watermark, planning.view.mod_of(keys::watermark(id)));
+    if (watermark != 0) draft.same(keys::watermark(id), watermark).remove(keys::watermark(id));
   }
   return std::move(draft).plan();
 }
 
 Result<Plan> plan_tick(const Planning& planning, TickNumber current, io::Duration tick_length) {
-  HANSA_TRY(auto tick, need_tick(planning));
+  HANSA_TRY(auto tick, require_tick(planning));
   if (tick.record.number != current) return Plan{};
   TickRecord next = std::move(tick.record);
   next.past.push_back({next.number, tick.mod, next.wall_ms, next.measured_ms});
-  // Who passes the tick measured his own length of it, which a changed configuration may have made another one.
+  // The caller waited for its own tick length, which differs from the recorded one after a configuration change.
   next.measured_ms += std::min(next.length_ms, milliseconds(tick_length));
   next.operation = planning.operation;
   next.number += 1;

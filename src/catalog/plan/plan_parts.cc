@@ -11,32 +11,35 @@ std::int64_t wall_ms(const Planning& planning) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(planning.wall.time_since_epoch()).count();
 }
 
-Result<Stored<TickRecord>> need_tick(const Planning& planning) {
+Result<Stored<TickRecord>> require_tick(const Planning& planning) {
   HANSA_TRY(auto tick, planning.view.tick());
-  if (!tick) return make_error(ErrorCode::unavailable, "the catalog has no clock yet: the first start is not done");
+  if (!tick)
+    return make_error(ErrorCode::unavailable, "the catalog has no GC clock yet because bootstrap has not finished");
   return *std::move(tick);
 }
 
 Result<void> compare_tick(const Planning& planning, Draft& draft) {
-  HANSA_TRY(const auto tick, need_tick(planning));
+  HANSA_TRY(const auto tick, require_tick(planning));
   draft.same(std::string(keys::tick), tick.mod);
   return {};
 }
 
-Result<std::vector<std::string>> count_receipts(const Planning& planning, const std::vector<Receipt>& receipts,
+Result<std::vector<std::string>> count_receipts(const Planning& planning, const std::vector<ReplicaReceipt>& receipts,
                                                 Draft& draft) {
-  HANSA_TRY(const auto tick, need_tick(planning));
+  HANSA_TRY(const auto tick, require_tick(planning));
   HANSA_TRY(const auto layout, planning.view.layout());
   if (!layout)
-    return make_error(ErrorCode::unavailable, "the catalog has no layout yet: the first start is not done");
+    return make_error(ErrorCode::unavailable,
+                      "the catalog has no cluster layout yet because bootstrap has not finished");
   if (!mutant(Mutant::expired_receipt_accepted)) draft.same(std::string(keys::tick), tick.mod);
   draft.same(std::string(keys::layout), layout->mod);
   std::vector<std::string> on;
   std::vector<std::string> counted;
-  for (const Receipt& receipt : receipts) {
-    // The byte sweep may have passed since.
+  for (const ReplicaReceipt& receipt : receipts) {
+    // The blob sweep may have removed the file since an older receipt was issued.
     if (receipt.tick + 1 < tick.record.number && !mutant(Mutant::expired_receipt_accepted)) continue;
-    if (receipt.tick > tick.record.number) continue;  // of a past that was lost with a restored store, or unseen yet
+    // From before a restore of the store, or from a tick that this view has not seen yet.
+    if (receipt.tick > tick.record.number) continue;
     if (std::ranges::find(counted, receipt.node) != counted.end()) continue;
     HANSA_TRY(const auto node, planning.view.node(receipt.node));
     if (!node || node->record.disk != receipt.disk) continue;
@@ -49,57 +52,58 @@ Result<std::vector<std::string>> count_receipts(const Planning& planning, const 
   if (mutant(Mutant::one_receipt_too_few) && !on.empty() && on.size() + 1 >= layout->record.write_copies) return on;
   return make_error(ErrorCode::conflict, Subject::blob,
                     std::to_string(counted.size()) + " of " + std::to_string(layout->record.write_copies) +
-                        " needed copies are confirmed in this tick; confirm them again and repeat");
+                        " required replicas have a current receipt; renew the receipts and retry");
 }
 
 namespace {
 
-// Compares repo/<n>; puts its first record if absent. Returns whether it put it.
-Result<bool> compare_or_found(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
-  HANSA_TRY(const Revision mod, planning.view.mod_of(keys::repo(name)));
-  draft.same(keys::repo(name), mod);
+// Compares the delete guard and creates it if it is absent. Returns true if it was created.
+Result<bool> compare_or_create_repository(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
+  HANSA_TRY(const Revision mod, planning.view.mod_of(keys::delete_guard(name)));
+  draft.same(keys::delete_guard(name), mod);
   if (mod != 0) return false;
   RepositoryRecord record;
   record.operation = planning.operation;
   record.created_ms = wall_ms(planning);
-  draft.put(keys::repo(name), encode(record));
+  draft.put(keys::delete_guard(name), encode(record));
   return true;
 }
 
 }  // namespace
 
-Result<void> found_repository(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
-  HANSA_TRY(const Revision mod, planning.view.mod_of(keys::repo(name)));
-  if (mod != 0) return {};  // not compared: links do not pass the gate
-  HANSA_CHECK(compare_or_found(planning, name, draft));
+Result<void> create_repository_if_absent(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
+  HANSA_TRY(const Revision mod, planning.view.mod_of(keys::delete_guard(name)));
+  if (mod != 0) return {};  // Links do not use the conflict keys, so no compare is needed.
+  HANSA_CHECK(compare_or_create_repository(planning, name, draft));
   return {};
 }
 
-Result<void> push_gate(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
-  if (mutant(Mutant::nemesis_control)) return found_repository(planning, name, draft);
-  HANSA_CHECK(compare_or_found(planning, name, draft));
-  if (!mutant(Mutant::push_guard_not_written)) draft.put(keys::in(name), encode_operation_id(planning.operation));
+Result<void> add_push_guards(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
+  if (mutant(Mutant::nemesis_control)) return create_repository_if_absent(planning, name, draft);
+  HANSA_CHECK(compare_or_create_repository(planning, name, draft));
+  if (!mutant(Mutant::push_guard_not_written))
+    draft.put(keys::push_guard(name), encode_operation_id(planning.operation));
   return {};
 }
 
-Result<void> removal_gate(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
+Result<void> add_delete_guards(const Planning& planning, const oci::RepositoryName& name, Draft& draft) {
   HANSA_TRY(auto repository, planning.view.repository(name));
   if (!repository) repository.emplace();
-  HANSA_TRY(const Revision in, planning.view.mod_of(keys::in(name)));
+  HANSA_TRY(const Revision push_guard_mod, planning.view.mod_of(keys::push_guard(name)));
   if (!mutant(Mutant::nemesis_control)) {
-    draft.same(keys::repo(name), repository->mod);
-    if (!mutant(Mutant::push_guard_not_compared)) draft.same(keys::in(name), in);
+    draft.same(keys::delete_guard(name), repository->mod);
+    if (!mutant(Mutant::push_guard_not_compared)) draft.same(keys::push_guard(name), push_guard_mod);
   }
   repository->record.operation = planning.operation;
-  draft.put(keys::repo(name), encode(repository->record));
+  draft.put(keys::delete_guard(name), encode(repository->record));
   return {};
 }
 
-Result<void> need_loaded(const Planning& planning, const oci::RepositoryName& name) {
+Result<void> require_loaded(const Planning& planning, const oci::RepositoryName& name) {
   HANSA_TRY(const auto state, planning.view.repository_state(name));
   if (!state || state->unloaded == 0) return {};
   return make_error(ErrorCode::unavailable, Subject::repository,
-                    "repository " + name.text() + " is still loading what its manifests refer to; try again soon");
+                    "repository " + name.text() + " is still loading the references of its manifests; try again soon");
 }
 
 }  // namespace hansa::catalog

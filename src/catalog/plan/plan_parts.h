@@ -1,5 +1,4 @@
-// Pieces that the planners share: building a commit whose every written key is compared, and the tick, layout and
-// receipts of a push.
+// Helpers shared by the planners: a commit builder, and checks of the tick, the receipts and the conflict keys.
 #pragma once
 
 #include <string>
@@ -9,11 +8,12 @@
 
 namespace hansa::catalog {
 
-// Collects one commit. REQUIRES: each key is written once.
+// Builds one commit. REQUIRES: each key is written at most once.
 class Draft {
  public:
   explicit Draft(const std::string& operation) { commit_.operation = operation; }
 
+  // Requires that `key` still has mod revision `mod`, or is absent if `mod` is 0.
   Draft& same(std::string key, Revision mod) {
     commit_.compares.push_back({std::move(key), mod, meta::Compare::Field::mod});
     return *this;
@@ -43,27 +43,27 @@ class Draft {
 
 std::int64_t wall_ms(const Planning& planning);
 
-// The tick record, or unavailable before the first start.
-Result<Stored<TickRecord>> need_tick(const Planning& planning);
+// Returns the tick record. Fails with ErrorCode::unavailable before bootstrap.
+Result<Stored<TickRecord>> require_tick(const Planning& planning);
 
-// Compares `tick`.
+// Makes the commit fail if a new tick begins first.
 Result<void> compare_tick(const Planning& planning, Draft& draft);
 
-// Compares `tick`, `layout` and node/<x> of the receipts that count; conflict when fewer than W do (H1, H4). Returns
-// where the bytes lie: "node#disk".
-Result<std::vector<std::string>> count_receipts(const Planning& planning, const std::vector<Receipt>& receipts,
+// Returns the "node#disk" of each valid receipt, and adds compares on the tick, the layout and those nodes. Fails with
+// ErrorCode::conflict if there are fewer valid receipts than the write quorum (H1, H4).
+Result<std::vector<std::string>> count_receipts(const Planning& planning, const std::vector<ReplicaReceipt>& receipts,
                                                 Draft& draft);
 
-// A push or mount founds the repository if it has no record yet; otherwise nothing.
-Result<void> found_repository(const Planning& planning, const oci::RepositoryName& name, Draft& draft);
+// Creates the repository record if there is none.
+Result<void> create_repository_if_absent(const Planning& planning, const oci::RepositoryName& name, Draft& draft);
 
-// The gate as a push passes it: compares repo/<n> (putting it if absent) and puts in/<n> blindly.
-Result<void> push_gate(const Planning& planning, const oci::RepositoryName& name, Draft& draft);
+// Compares the delete guard, creating it if it is absent, and writes the push guard without comparing it.
+Result<void> add_push_guards(const Planning& planning, const oci::RepositoryName& name, Draft& draft);
 
-// The gate as a removal passes it: compares both doors and puts repo/<n>.
-Result<void> removal_gate(const Planning& planning, const oci::RepositoryName& name, Draft& draft);
+// Compares both guards and writes the delete guard.
+Result<void> add_delete_guards(const Planning& planning, const oci::RepositoryName& name, Draft& draft);
 
-// Refuses while references are unloaded: who holds what is not known then (H15).
-Result<void> need_loaded(const Planning& planning, const oci::RepositoryName& name);
+// Fails with ErrorCode::unavailable while the repository has unloaded parents, whose references are unknown (H15).
+Result<void> require_loaded(const Planning& planning, const oci::RepositoryName& name);
 
 }  // namespace hansa::catalog

@@ -12,14 +12,14 @@ Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
   record.size = upload.size;
   HANSA_TRY(record.on, count_receipts(planning, upload.receipts, draft));
   const std::string key = keys::link(upload.repository, upload.digest);
-  // Put also where the view shows the link already: only the commit knows that it was not deleted meanwhile (H9).
+  // Write the link even if the view already has it. Only a commit proves that it was not deleted in the meantime (H9).
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   if (mutant(Mutant::link_commit_skipped)) {
     HANSA_TRY(const auto existing, planning.view.link(upload.repository, upload.digest));
     if (existing && !existing->record.gone) return Plan{};
   }
   draft.same(key, mod).put(key, encode(record));
-  HANSA_CHECK(found_repository(planning, upload.repository, draft));
+  HANSA_CHECK(create_repository_if_absent(planning, upload.repository, draft));
   return std::move(draft).plan();
 }
 
@@ -47,33 +47,33 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
   Draft draft(planning.operation);
   HANSA_CHECK(compare_tick(planning, draft));
   const std::string key = keys::link(mount.repository, mount.digest);
-  // What gives presence in the source must still do so at the commit: the link, else one manifest.
+  // The link or manifest that makes the blob present in the source must be unchanged at commit time.
   if (source->linked) {
     const std::string source_key = keys::link(mount.from, mount.digest);
     HANSA_TRY(const Revision mod, planning.view.mod_of(source_key));
     if (source_key != key) draft.same(source_key, mod);
   } else {
-    HANSA_TRY(const auto holder, planning.view.holder_of(mount.from, mount.digest));
-    if (!holder) return no_blob(mount.from, mount.digest);
-    const std::string holder_key = keys::manifest(mount.from, *holder);
-    HANSA_TRY(const Revision mod, planning.view.mod_of(holder_key));
-    draft.same(holder_key, mod);
+    HANSA_TRY(const auto parent, planning.view.parent_of(mount.from, mount.digest));
+    if (!parent) return no_blob(mount.from, mount.digest);
+    const std::string parent_key = keys::manifest(mount.from, *parent);
+    HANSA_TRY(const Revision mod, planning.view.mod_of(parent_key));
+    draft.same(parent_key, mod);
   }
   LinkRecord record;
   record.operation = planning.operation;
   record.size = source->size;
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   draft.same(key, mod).put(key, encode(record));
-  HANSA_CHECK(found_repository(planning, mount.repository, draft));
+  HANSA_CHECK(create_repository_if_absent(planning, mount.repository, draft));
   return std::move(draft).plan();
 }
 
 Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(const auto blob, planning.view.blob(name, digest));
   if (!blob) return no_blob(name, digest);
-  if (blob->held || !blob->linked) {
-    // A manifest holds it; or it is itself a manifest, which protects its bytes as long as it is there.
-    if (blob->held) return Plan{};
+  if (blob->referenced || !blob->linked) {
+    // A manifest references the blob, or the blob is itself a manifest, whose record protects it.
+    if (blob->referenced) return Plan{};
     return plan_renew_manifest(planning, name, digest);
   }
   HANSA_TRY(auto link, planning.view.link(name, digest));
@@ -92,9 +92,10 @@ Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName
 Result<Plan> plan_renew_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
   HANSA_TRY(auto manifest, planning.view.manifest_record(name, digest));
   if (!manifest) return no_manifest(name, digest);
-  HANSA_TRY(const bool held, planning.view.manifest_held(name, digest));
-  if (held) return Plan{};
-  // Not since when nothing holds it: each view may date that otherwise, and another one collects (H6).
+  HANSA_TRY(const bool retained, planning.view.is_manifest_retained(name, digest));
+  if (retained) return Plan{};
+  // Use the record's mod, not the time at which it became unreferenced. Views can disagree about that time, and garbage
+  // collection may run on another node (H6).
   HANSA_TRY(const std::uint64_t age, planning.view.age(manifest->mod));
   if (age < renew_age) return Plan{};
   Draft draft(planning.operation);
@@ -102,7 +103,7 @@ Result<Plan> plan_renew_manifest(const Planning& planning, const oci::Repository
   manifest->record.operation = planning.operation;
   if (manifest->record.alone) {
     HANSA_TRY(const bool deleted, planning.view.subject_deleted_since(name, *manifest));
-    manifest->record.alone = !deleted;  // nothing else would remember it by the time that this one is old again
+    manifest->record.alone = !deleted;  // The subject's tombstone will be gone by the time this manifest is old again.
   }
   manifest->record.pushed_mod = manifest->record.pushed_at(manifest->mod);
   const std::string key = keys::manifest(name, digest);
@@ -115,15 +116,15 @@ namespace {
 Result<void> check_references(const Planning& planning, const ManifestPut& put) {
   for (const ReferenceItem& item : references_of(*put.manifest)) {
     const oci::Digest& digest = item.descriptor.digest;
-    bool there = true;
+    bool present = true;
     if (item.kind == ReferenceKind::child) {
-      // A tombstone never satisfies for a child: its record would be missing.
+      // A child must exist as a manifest; a tombstone is not enough.
       HANSA_TRY(const auto child, planning.view.manifest(put.repository, digest));
-      there = child.has_value();
+      present = child.has_value();
     } else if (item.kind != ReferenceKind::foreign) {
-      HANSA_TRY(there, planning.view.satisfies_push(put.repository, digest));
+      HANSA_TRY(present, planning.view.satisfies_push(put.repository, digest));
     }
-    if (there) continue;
+    if (present) continue;
     return make_error(ErrorCode::missing_reference, Subject::manifest,
                       "the manifest refers to " + digest.text() + ", which is not in repository " +
                           put.repository.text() + "; push that first");
@@ -132,20 +133,20 @@ Result<void> check_references(const Planning& planning, const ManifestPut& put) 
 }
 
 Error not_as_expected(const std::string& what) {
-  return make_error(ErrorCode::precondition, Subject::manifest, what + "; fetch it again and decide anew");
+  return make_error(ErrorCode::precondition, Subject::manifest, what + "; fetch the current state and retry");
 }
 
-// Rights, immutability and preconditions of one tag; compares it and puts its record.
+// Checks the permissions and preconditions for one tag, then compares and writes its record.
 Result<void> draft_tag(const Planning& planning, const ManifestPut& put, const oci::Tag& tag, Draft& draft) {
   HANSA_TRY(const auto current, planning.view.tag(put.repository, tag));
   const oci::Digest* digest = current ? &current->manifest.digest : nullptr;
   if (put.if_none_match && digest != nullptr) return not_as_expected("tag " + tag.text() + " exists already");
   if (put.if_match && (digest == nullptr || *digest != *put.if_match)) {
-    return not_as_expected("tag " + tag.text() + " does not show " + put.if_match->text());
+    return not_as_expected("tag " + tag.text() + " does not point to " + put.if_match->text());
   }
   if (put.may_put_tag) HANSA_CHECK(put.may_put_tag(tag, digest));
   const std::string key = keys::tag(put.repository, tag);
-  HANSA_TRY(const Revision mod, planning.view.mod_of(key));  // also of an invisible one
+  HANSA_TRY(const Revision mod, planning.view.mod_of(key));  // An invisible tag also has a record.
   TagRecord record;
   record.operation = planning.operation;
   record.digest = put.digest;
@@ -180,14 +181,14 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
 
   Draft draft(planning.operation);
   HANSA_CHECK(count_receipts(planning, put.receipts, draft));
-  HANSA_CHECK(push_gate(planning, put.repository, draft));
+  HANSA_CHECK(add_push_guards(planning, put.repository, draft));
   ManifestRecord record = make_manifest_record(*put.manifest);
   record.operation = planning.operation;
   if (record.subject) {
     HANSA_TRY(const auto subject, planning.view.manifest(put.repository, *record.subject));
     HANSA_TRY(const auto before, planning.view.manifest_record(put.repository, put.digest));
     record.alone = (before && before->record.alone) || (!subject && tags.empty());
-    if (!subject) {  // a view that is behind may not show it yet (H9)
+    if (!subject) {  // A stale view may be missing the subject (H9).
       const std::string subject_key = keys::manifest(put.repository, *record.subject);
       HANSA_TRY(const Revision subject_mod, planning.view.mod_of(subject_key));
       draft.same(subject_key, subject_mod);
@@ -218,7 +219,7 @@ Result<Plan> plan_load_references(const Planning& planning, const oci::Repositor
     HANSA_TRY(auto tombstone, planning.view.tombstone(name, digest));
     if (!tombstone) return Plan{};
     tombstone->record.operation = planning.operation;
-    tombstone->record.buried_mod = tombstone->record.buried_at(tombstone->mod);
+    tombstone->record.deleted_mod = tombstone->record.deleted_at(tombstone->mod);
     draft.same(keys::tombstone(name, digest), tombstone->mod);
     draft.put(keys::tombstone(name, digest), encode(tombstone->record));
   }

@@ -7,47 +7,47 @@ namespace hansa::catalog {
 
 namespace {
 
-// Room for the gate's record and `head` beside what a sweep removes.
+// These limits leave space in the commit for the delete guard and `head`.
 constexpr std::size_t sweep_bytes = meta::max_commit_bytes - 64 * 1024;
 constexpr std::size_t most_removals = meta::max_writes - 2;
-constexpr std::size_t writes_per_tag = 2;  // its record, and what retention remembers
+constexpr std::size_t writes_per_tag = 2;  // The tag record and its expired/ record.
 
-// Manifest to tombstone: compares and writes both keys.
-Result<void> draft_burial(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
-                          Stored<ManifestRecord> manifest, bool swept, Draft& draft) {
+// Replaces a manifest record with a tombstone.
+Result<void> draft_tombstone(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                             Stored<ManifestRecord> manifest, bool swept, Draft& draft) {
   const std::string manifest_key = keys::manifest(name, digest);
   const std::string tombstone_key = keys::tombstone(name, digest);
   HANSA_TRY(const Revision tombstone_mod, planning.view.mod_of(tombstone_key));
   ManifestTombstone tombstone;
   tombstone.operation = planning.operation;
-  tombstone.was = std::move(manifest.record);
+  tombstone.manifest = std::move(manifest.record);
   tombstone.swept = swept;
   draft.same(manifest_key, manifest.mod).same(tombstone_key, tombstone_mod);
   draft.put(tombstone_key, encode(tombstone)).remove(manifest_key);
   return {};
 }
 
-// Removes a tag for a client, for good: what retention remembers of an earlier one must not come back (P8).
+// Deletes a tag permanently. Its expired/ record is deleted too, so that an earlier value cannot be restored (P8).
 Result<void> draft_tag_removal(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag,
                                Revision mod, Draft& draft) {
   const std::string key = keys::tag(name, tag);
   draft.same(key, mod).remove(key);
-  const std::string memory = keys::expired(name, tag);
-  HANSA_TRY(const Revision remembered, planning.view.mod_of(memory));
-  if (remembered != 0) draft.same(memory, remembered).remove(memory);
+  const std::string expired_key = keys::expired(name, tag);
+  HANSA_TRY(const Revision expired_mod, planning.view.mod_of(expired_key));
+  if (expired_mod != 0) draft.same(expired_key, expired_mod).remove(expired_key);
   return {};
 }
 
-// Refuses while a manifest that may need `digest` is not loaded (H15). What it refers to itself stays protected by its
-// tombstone, so the manifest whose bytes are lost can be deleted.
-Result<void> need_holders(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
-                          bool as_child) {
-  HANSA_TRY(const auto holder, planning.view.unloaded_holder(name, digest, as_child));
-  if (!holder) return {};
+// Fails if an unloaded manifest might reference `digest` (H15). A manifest whose own body is lost can still be deleted,
+// because its tombstone keeps protecting its references.
+Result<void> require_parents_loaded(const Planning& planning, const oci::RepositoryName& name,
+                                    const oci::Digest& digest, bool as_child) {
+  HANSA_TRY(const auto parent, planning.view.unloaded_parent(name, digest, as_child));
+  if (!parent) return {};
   return make_error(ErrorCode::unavailable, Subject::repository,
-                    "manifest " + holder->text() + " in repository " + name.text() + " may need " + digest.text() +
-                        ", and what it refers to is not loaded yet; try again soon, or delete it or push it again if " +
-                        "its bytes are lost");
+                    "manifest " + parent->text() + " in repository " + name.text() + " may need " + digest.text() +
+                        ", and its references are not loaded yet; try again soon, or, if its content is lost, " +
+                        "delete it or push it again");
 }
 
 }  // namespace
@@ -60,7 +60,7 @@ Result<Plan> plan_delete_tag(const Planning& planning, const oci::RepositoryName
   }
   if (if_match && current->manifest.digest != *if_match) {
     return make_error(ErrorCode::precondition, Subject::tag,
-                      "tag " + tag.text() + " does not show " + if_match->text());
+                      "tag " + tag.text() + " does not point to " + if_match->text());
   }
   Draft draft(planning.operation);
   HANSA_CHECK(draft_tag_removal(planning, name, tag, current->mod, draft));
@@ -74,7 +74,7 @@ Result<Plan> plan_delete_manifest(const Planning& planning, const oci::Repositor
     return make_error(ErrorCode::not_found, Subject::manifest,
                       "manifest " + digest.text() + " is not in repository " + name.text());
   }
-  HANSA_CHECK(need_holders(planning, name, digest, true));
+  HANSA_CHECK(require_parents_loaded(planning, name, digest, true));
   HANSA_TRY(const bool child, planning.view.is_child(name, digest));
   if (child) {
     return make_error(
@@ -82,11 +82,12 @@ Result<Plan> plan_delete_manifest(const Planning& planning, const oci::Repositor
         "manifest " + digest.text() + " is part of an index in repository " + name.text() + "; delete the index first");
   }
   Draft draft(planning.operation);
-  HANSA_CHECK(removal_gate(planning, name, draft));
-  HANSA_CHECK(draft_burial(planning, name, digest, *std::move(manifest), false, draft));
+  HANSA_CHECK(add_delete_guards(planning, name, draft));
+  HANSA_CHECK(draft_tombstone(planning, name, digest, *std::move(manifest), false, draft));
   HANSA_TRY(const auto tags, planning.view.tags_of(name, digest, max_tags_per_commit));
   for (const oci::Tag& tag : tags) {
-    if (draft.writes() + writes_per_tag > most_removals) break;  // invisible at once, swept later
+    // The remaining tags become invisible now and are swept later.
+    if (draft.writes() + writes_per_tag > most_removals) break;
     HANSA_TRY(const Revision mod, planning.view.mod_of(keys::tag(name, tag)));
     HANSA_CHECK(draft_tag_removal(planning, name, tag, mod, draft));
   }
@@ -99,15 +100,15 @@ Result<Plan> plan_delete_blob(const Planning& planning, const oci::RepositoryNam
     return make_error(ErrorCode::not_found, Subject::blob,
                       "blob " + digest.text() + " is not in repository " + name.text());
   }
-  HANSA_CHECK(need_holders(planning, name, digest, false));
-  if (blob->held || blob->manifest) {
+  HANSA_CHECK(require_parents_loaded(planning, name, digest, false));
+  if (blob->referenced || blob->manifest) {
     return make_error(ErrorCode::referenced, Subject::blob,
                       "blob " + digest.text() + " is needed by a manifest in repository " + name.text() +
                           "; delete the manifest first");
   }
   HANSA_TRY(const auto link, planning.view.link(name, digest));
   Draft draft(planning.operation);
-  if (!mutant(Mutant::blob_delete_unguarded)) HANSA_CHECK(removal_gate(planning, name, draft));
+  if (!mutant(Mutant::blob_delete_unguarded)) HANSA_CHECK(add_delete_guards(planning, name, draft));
   LinkRecord record;
   if (link) record = link->record;
   record.operation = planning.operation;
@@ -134,7 +135,7 @@ Result<void> draft_sweep(const Planning& planning, const oci::RepositoryName& na
     case SweepKind::manifest: {
       HANSA_TRY(auto manifest, planning.view.manifest_record(name, item.digest));
       if (!manifest) return {};
-      return draft_burial(planning, name, item.digest, *std::move(manifest), true, draft);
+      return draft_tombstone(planning, name, item.digest, *std::move(manifest), true, draft);
     }
   }
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
@@ -145,25 +146,26 @@ Result<void> draft_sweep(const Planning& planning, const oci::RepositoryName& na
 }  // namespace
 
 Result<Plan> plan_sweep(const Planning& planning, const oci::RepositoryName& name, const std::vector<SweepItem>& items,
-                        const SweepRules& rules, const std::optional<TaskHold>& task) {
+                        const SweepRules& rules, const std::optional<TaskLeadership>& task) {
   Draft draft(planning.operation);
   if (task) draft.same_create(task->key, task->create);
-  HANSA_CHECK(removal_gate(planning, name, draft));
-  const std::size_t writes_of_gate = draft.writes();
+  HANSA_CHECK(add_delete_guards(planning, name, draft));
+  const std::size_t guard_writes = draft.writes();
   std::vector<const SweepItem*> taken;
   for (const SweepItem& item : items) {
     if (taken.size() == max_sweep_records) break;
-    // One digest may be listed as manifest and as tombstone; burying the one writes the other's key.
-    const bool again = std::ranges::any_of(taken, [&item](const SweepItem* other) {
+    // A digest may be listed both as a manifest and as a tombstone, and both items write the tombstone key.
+    const bool duplicate = std::ranges::any_of(taken, [&item](const SweepItem* other) {
       const auto by_tag = [](SweepKind kind) { return kind == SweepKind::tag || kind == SweepKind::expired; };
       if (by_tag(other->kind) || by_tag(item.kind)) return *other == item;
       const bool tombstones = other->kind != SweepKind::link && item.kind != SweepKind::link;
       return other->digest == item.digest && (tombstones || other->kind == item.kind);
     });
-    if (again) continue;
-    HANSA_TRY(const bool may_go, planning.view.sweepable(name, item, rules));
-    if (!may_go) continue;
-    // A record may be several times what it holds (JSON escapes), and a commit that is too large would be so each time.
+    if (duplicate) continue;
+    HANSA_TRY(const bool eligible, planning.view.sweepable(name, item, rules));
+    if (!eligible) continue;
+    // JSON escaping can multiply a record's size. Check the real size, because an oversized commit would fail on every
+    // retry.
     std::optional<Draft> without;
     if (draft.bytes() > sweep_bytes / 2) without = draft;
     HANSA_CHECK(draft_sweep(planning, name, item, draft));
@@ -173,7 +175,7 @@ Result<Plan> plan_sweep(const Planning& planning, const oci::RepositoryName& nam
     }
     taken.push_back(&item);
   }
-  if (draft.writes() == writes_of_gate) return Plan{};
+  if (draft.writes() == guard_writes) return Plan{};
   return std::move(draft).plan();
 }
 

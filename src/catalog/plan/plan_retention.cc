@@ -16,38 +16,38 @@ Result<void> draft_expiry(const Planning& planning, const oci::RepositoryName& n
   if (!stored || stored->mod != expiring.mod) return {};
   if (expiring.subject) {
     const std::string subject = keys::manifest(name, *expiring.subject);
-    HANSA_TRY(const Revision there, planning.view.mod_of(subject));
-    if (there != 0) return {};  // pushed since
+    HANSA_TRY(const Revision subject_mod, planning.view.mod_of(subject));
+    if (subject_mod != 0) return {};  // The subject has been pushed since.
     draft.same(subject, 0);
   }
   TagRecord record = std::move(stored->record);
   record.pushed_mod = record.pushed_at(stored->mod);
   record.operation = planning.operation;
   const std::string key = keys::tag(name, expiring.tag);
-  const std::string memory = keys::expired(name, expiring.tag);
-  HANSA_TRY(const Revision remembered, planning.view.mod_of(memory));
-  draft.same(key, stored->mod).same(memory, remembered);
-  draft.remove(key).put(memory, encode(record));
+  const std::string expired_key = keys::expired(name, expiring.tag);
+  HANSA_TRY(const Revision expired_mod, planning.view.mod_of(expired_key));
+  draft.same(key, stored->mod).same(expired_key, expired_mod);
+  draft.remove(key).put(expired_key, encode(record));
   return {};
 }
 
-// Whether a client has deleted the manifest since the tag expired: it was not there all the time, and its tombstone says
-// who removed it. Without a tombstone the records may have been copied (the founding of a cluster), or it is too long
-// ago: the undo is then what was asked for.
+// Returns true if the manifest was recreated after the tag expired and its tombstone shows that a client had deleted
+// it. If there is no tombstone, the records were copied during cluster bootstrap or the delete is long past, and the
+// restore is allowed.
 Result<bool> deleted_since(const Planning& planning, const oci::RepositoryName& name, const ManifestState& manifest,
                            Revision expired) {
   if (manifest.create <= expired) return false;
   HANSA_TRY(const auto tombstone, planning.view.tombstone(name, manifest.digest));
-  return tombstone && !tombstone->record.swept && tombstone->record.buried_at(tombstone->mod) > expired;
+  return tombstone && !tombstone->record.swept && tombstone->record.deleted_at(tombstone->mod) > expired;
 }
 
 }  // namespace
 
 Result<Plan> plan_expire(const Planning& planning, const oci::RepositoryName& name,
-                         const std::vector<ExpiringTag>& tags, const std::optional<TaskHold>& task) {
+                         const std::vector<ExpiringTag>& tags, const std::optional<TaskLeadership>& task) {
   Draft draft(planning.operation);
   if (task) draft.same_create(task->key, task->create);
-  // Each takes two writes.
+  // Each tag takes two writes.
   for (std::size_t i = 0; i < tags.size() && i < max_sweep_records / 2; ++i) {
     HANSA_CHECK(draft_expiry(planning, name, tags[i], draft));
   }
@@ -55,53 +55,53 @@ Result<Plan> plan_expire(const Planning& planning, const oci::RepositoryName& na
   return std::move(draft).plan();
 }
 
-Result<Plan> plan_put_back_manifest(const Planning& planning, const oci::RepositoryName& name,
-                                    const oci::Digest& digest) {
+Result<Plan> plan_restore_manifest(const Planning& planning, const oci::RepositoryName& name,
+                                   const oci::Digest& digest) {
   const std::string key = keys::manifest(name, digest);
-  HANSA_TRY(const Revision there, planning.view.mod_of(key));
-  if (there != 0) return Plan{};
+  HANSA_TRY(const Revision manifest_mod, planning.view.mod_of(key));
+  if (manifest_mod != 0) return Plan{};
   HANSA_TRY(auto tombstone, planning.view.tombstone(name, digest));
   if (!tombstone || !tombstone->record.swept) {
-    return make_error(
-        ErrorCode::not_found, Subject::manifest,
-        "collection removed no manifest " + digest.text() + " from repository " + name.text() + ", or too long ago");
+    return make_error(ErrorCode::not_found, Subject::manifest,
+                      "manifest " + digest.text() + " was not garbage collected from repository " + name.text() +
+                          " recently enough to be restored");
   }
-  HANSA_CHECK(need_loaded(planning, name));
-  HANSA_TRY(const auto lacking, planning.view.lacking_of(name, digest));
+  HANSA_CHECK(require_loaded(planning, name));
+  HANSA_TRY(const auto lacking, planning.view.first_missing_reference(name, digest));
   if (lacking) return missing(name, "manifest " + digest.text(), *lacking);
   Draft draft(planning.operation);
-  HANSA_CHECK(push_gate(planning, name, draft));
-  ManifestRecord record = std::move(tombstone->record.was);
+  HANSA_CHECK(add_push_guards(planning, name, draft));
+  ManifestRecord record = std::move(tombstone->record.manifest);
   record.operation = planning.operation;
-  // The tombstone stays: it names the bytes until the manifest does, and goes by its age.
+  // Keep the tombstone. It protects the blobs until this commit applies, and is swept by age later.
   draft.same(keys::tombstone(name, digest), tombstone->mod);
   draft.same(key, 0).put(key, encode(record));
   return std::move(draft).plan();
 }
 
-Result<Plan> plan_put_back_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag) {
+Result<Plan> plan_restore_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag) {
   HANSA_TRY(const auto visible, planning.view.tag(name, tag));
   if (visible) return Plan{};
   HANSA_TRY(auto expired, planning.view.expired_tag(name, tag));
   if (!expired) return Plan{};
   TagRecord record = std::move(expired->record);
   const std::string manifest = keys::manifest(name, record.digest);
-  HANSA_TRY(const auto shown, planning.view.manifest(name, record.digest));
-  if (!shown) return missing(name, "tag " + tag.text(), record.digest);
-  HANSA_TRY(const bool deleted, deleted_since(planning, name, *shown, expired->mod));
+  HANSA_TRY(const auto target, planning.view.manifest(name, record.digest));
+  if (!target) return missing(name, "tag " + tag.text(), record.digest);
+  HANSA_TRY(const bool deleted, deleted_since(planning, name, *target, expired->mod));
   if (deleted) {
     return make_error(ErrorCode::missing_reference, Subject::manifest,
                       "its manifest " + record.digest.text() + " was removed and pushed again since; push the tag too");
   }
   record.operation = planning.operation;
   Draft draft(planning.operation);
-  HANSA_CHECK(push_gate(planning, name, draft));
+  HANSA_CHECK(add_push_guards(planning, name, draft));
   const std::string key = keys::tag(name, tag);
-  const std::string memory = keys::expired(name, tag);
+  const std::string expired_key = keys::expired(name, tag);
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
-  if (mod != 0) return Plan{};  // it was pushed again, and a client deleted what it showed
-  draft.same(manifest, shown->mod).same(key, 0).same(memory, expired->mod);
-  draft.put(key, encode(record)).remove(memory);
+  if (mod != 0) return Plan{};  // The tag was pushed again, and a client then deleted its manifest.
+  draft.same(manifest, target->mod).same(key, 0).same(expired_key, expired->mod);
+  draft.put(key, encode(record)).remove(expired_key);
   return std::move(draft).plan();
 }
 

@@ -1,8 +1,8 @@
-// Planners of retention (maintenance/retention/retention.h) and of the undo. Rules and errors as in plan.h.
+// Planners for retention and for restoring what retention or garbage collection removed. The rules in plan.h apply.
 //
-// A tag that retention removes leaves expired/<name>:<tag>, which is swept at twice the age of tombstones
-// (SweepRules::expired_age). Until then, and while the tombstone of a manifest that collection removed stands, both can be
-// put back: a tombstone names its bytes, so they lie where they lay. What a client deleted is never put back (P8).
+// When retention removes a tag, it saves the record at expired/<name>:<tag> until SweepRules::expired_age(). Until then
+// the tag can be restored. A collected manifest can be restored while its tombstone exists, because the tombstone keeps
+// its blobs on disk. Anything that a client deleted is never restored (P8).
 #pragma once
 
 #include <optional>
@@ -14,20 +14,23 @@ namespace hansa::catalog {
 
 struct ExpiringTag {
   oci::Tag tag;
-  Revision mod = 0;                                   // as it was decided on: a tag that was pushed since stays
-  std::optional<oci::Digest> subject = std::nullopt;  // it goes since this manifest is not there
+  Revision mod = 0;  // Revision on which the decision was based. A tag that was pushed again since is kept.
+  std::optional<oci::Digest> subject = std::nullopt;  // If set, the tag is removed only while this manifest is absent.
 };
-// Removes up to max_sweep_records of `tags`. Empty when each was changed or is gone.
+// Removes as many of `tags` as fit in max_sweep_records writes. The plan is empty if all of them have changed or are
+// gone.
 Result<Plan> plan_expire(const Planning& planning, const oci::RepositoryName& name,
-                         const std::vector<ExpiringTag>& tags, const std::optional<TaskHold>& task = std::nullopt);
+                         const std::vector<ExpiringTag>& tags,
+                         const std::optional<TaskLeadership>& task = std::nullopt);
 
-// Puts back a manifest that collection removed. Empty if it is there; not_found(manifest) if no sweep's tombstone says what
-// it was; missing_reference(manifest) naming what it refers to and is not there: put that back first.
-Result<Plan> plan_put_back_manifest(const Planning& planning, const oci::RepositoryName& name,
-                                    const oci::Digest& digest);
+// Restores a manifest that garbage collection removed. The plan is empty if the manifest exists. Fails with
+// ErrorCode::not_found if there is no tombstone from a sweep, and with ErrorCode::missing_reference if one of its
+// references must be restored first.
+Result<Plan> plan_restore_manifest(const Planning& planning, const oci::RepositoryName& name,
+                                   const oci::Digest& digest);
 
-// Puts back a tag that retention removed, with its age. Empty if a tag of that name exists, or nothing is known of one;
-// missing_reference(manifest) while its manifest is not there.
-Result<Plan> plan_put_back_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag);
+// Restores a tag that retention removed, with its original age. The plan is empty if the tag exists or has no expired
+// record. Fails with ErrorCode::missing_reference while its manifest is absent.
+Result<Plan> plan_restore_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag);
 
 }  // namespace hansa::catalog

@@ -1,31 +1,32 @@
-// Each row of the commit table against its conflicting partner: two plans of one snapshot, carried out in both orders.
+// Tests of the commit table. Pairs of operations are planned from one snapshot and committed in both orders.
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <functional>
 
-#include "catalog/testing/fixture.h"
 #include "catalog/plan/plan_retention.h"
+#include "catalog/testing/fixture.h"
 
 namespace hansa::catalog {
 namespace {
 
-using testing::Fixture;
 using testing::digest;
+using testing::Fixture;
 using testing::image;
 using testing::index;
 using testing::name;
 using testing::tag;
 
-// `late`: only the first conflicts, when the second came before it (it compares what the second writes, no more).
-enum class Clash { never, late, always };
+// `late` means that only `first` can fail, and only if `second` commits before it. `first` compares a key that `second`
+// writes, but not the other way round.
+enum class Conflict { never, late, always };
 
 struct Race {
   const char* what;
   std::function<void(Fixture&)> before;
   std::function<Planner(Fixture&)> first;
   std::function<Planner(Fixture&)> second;
-  Clash clash;
+  Conflict expected;
 };
 
 void common(Fixture& fixture) {
@@ -62,11 +63,11 @@ void expired(Fixture& fixture) {
   common(fixture);
   fixture.must(expire_latest(fixture));
 }
-Planner put_back_m2(Fixture&) {
-  return [](const Planning& p) { return plan_put_back_manifest(p, name("app"), digest("m2")); };
+Planner restore_m2(Fixture&) {
+  return [](const Planning& p) { return plan_restore_manifest(p, name("app"), digest("m2")); };
 }
-Planner put_back_latest(Fixture&) {
-  return [](const Planning& p) { return plan_put_back_tag(p, name("app"), tag("latest")); };
+Planner restore_latest(Fixture&) {
+  return [](const Planning& p) { return plan_restore_tag(p, name("app"), tag("latest")); };
 }
 Planner restart(Fixture& fixture) {
   return [record = fixture.node_record()](const Planning& p) { return plan_node_start(p, "n1", record); };
@@ -76,67 +77,67 @@ const std::vector<Race>& races() {
   using B = Fixture;
   static const std::vector<Race> all = {
       {"pushes never conflict", common, put_new, [](B& b) { return b.putting("app", "n2", image({"other"}), {"n2"}); },
-       Clash::never},
-      {"pushes of one tag do", common, put_new, [](B& b) { return b.putting("app", "n2", image({"other"}), {"new"}); },
-       Clash::always},
-      {"pushes of one manifest do", common, put_new, [](B& b) { return b.putting("app", "new", image({"layer"})); },
-       Clash::always},
+       Conflict::never},
+      {"pushes of the same tag", common, put_new,
+       [](B& b) { return b.putting("app", "n2", image({"other"}), {"new"}); }, Conflict::always},
+      {"pushes of the same manifest", common, put_new, [](B& b) { return b.putting("app", "new", image({"layer"})); },
+       Conflict::always},
       {"push and manifest delete", common, put_new, [](B& b) { return b.deleting_manifest("app", "m2"); },
-       Clash::always},
-      {"push and blob delete", common, put_new, [](B& b) { return b.deleting_blob("app", "other"); }, Clash::always},
-      {"push and sweep of a link", aged, put_new, sweep_old, Clash::always},
-      {"push and sweep of a manifest", aged, put_new, sweep_m2, Clash::always},
+       Conflict::always},
+      {"push and blob delete", common, put_new, [](B& b) { return b.deleting_blob("app", "other"); }, Conflict::always},
+      {"push and sweep of a link", aged, put_new, sweep_old, Conflict::always},
+      {"push and sweep of a manifest", aged, put_new, sweep_m2, Conflict::always},
       {"index push and sweep of its child", aged, [](B& b) { return b.putting("app", "idx", index({"m2"})); }, sweep_m2,
-       Clash::always},
-      {"push and tick", common, put_new, [](B& b) { return b.ticking(); }, Clash::late},
-      {"push and restart of the node", common, put_new, restart, Clash::late},
+       Conflict::always},
+      {"push and tick", common, put_new, [](B& b) { return b.ticking(); }, Conflict::late},
+      {"push and restart of the node", common, put_new, restart, Conflict::late},
       {"push in another repository and delete", common, [](B& b) { return b.putting("else", "e", image({}), {"e"}); },
-       [](B& b) { return b.deleting_manifest("app", "m2"); }, Clash::never},
+       [](B& b) { return b.deleting_manifest("app", "m2"); }, Conflict::never},
       {"uploads of two blobs", common, [](B& b) { return b.linking("app", "x"); },
-       [](B& b) { return b.linking("app", "y"); }, Clash::never},
+       [](B& b) { return b.linking("app", "y"); }, Conflict::never},
       {"uploads of one blob", common, [](B& b) { return b.linking("app", "x"); },
-       [](B& b) { return b.linking("app", "x"); }, Clash::always},
-      {"uploads that found one repository", common, [](B& b) { return b.linking("fresh", "x"); },
-       [](B& b) { return b.linking("fresh", "y"); }, Clash::always},
-      {"upload and push", common, [](B& b) { return b.linking("app", "x"); }, put_new, Clash::never},
+       [](B& b) { return b.linking("app", "x"); }, Conflict::always},
+      {"uploads that create the same repository", common, [](B& b) { return b.linking("fresh", "x"); },
+       [](B& b) { return b.linking("fresh", "y"); }, Conflict::always},
+      {"upload and push", common, [](B& b) { return b.linking("app", "x"); }, put_new, Conflict::never},
       {"upload and tick", common, [](B& b) { return b.linking("app", "x"); }, [](B& b) { return b.ticking(); },
-       Clash::late},
-      {"upload and restart of the node", common, [](B& b) { return b.linking("app", "x"); }, restart, Clash::late},
+       Conflict::late},
+      {"upload and restart of the node", common, [](B& b) { return b.linking("app", "x"); }, restart, Conflict::late},
       {"upload and delete of the same blob", common, [](B& b) { return b.linking("app", "other"); },
-       [](B& b) { return b.deleting_blob("app", "other"); }, Clash::always},
+       [](B& b) { return b.deleting_blob("app", "other"); }, Conflict::always},
       {"upload and sweep of the same blob", aged, [](B& b) { return b.linking("app", "old"); }, sweep_old,
-       Clash::always},
-      {"upload and sweep of another", aged, [](B& b) { return b.linking("app", "x"); }, sweep_old, Clash::never},
+       Conflict::always},
+      {"upload and sweep of another", aged, [](B& b) { return b.linking("app", "x"); }, sweep_old, Conflict::never},
       {"mount and delete of its source", common, [](B& b) { return b.mounting("copy", "app", "other"); },
-       [](B& b) { return b.deleting_blob("app", "other"); }, Clash::late},
+       [](B& b) { return b.deleting_blob("app", "other"); }, Conflict::late},
       {"mount and tick", common, [](B& b) { return b.mounting("copy", "app", "other"); },
-       [](B& b) { return b.ticking(); }, Clash::late},
-      {"HEAD renewal and sweep", aged, [](B& b) { return b.renewing_blob("app", "old"); }, sweep_old, Clash::always},
-      {"HEAD renewal and push", aged, [](B& b) { return b.renewing_blob("app", "old"); }, put_new, Clash::never},
+       [](B& b) { return b.ticking(); }, Conflict::late},
+      {"HEAD renewal and sweep", aged, [](B& b) { return b.renewing_blob("app", "old"); }, sweep_old, Conflict::always},
+      {"HEAD renewal and push", aged, [](B& b) { return b.renewing_blob("app", "old"); }, put_new, Conflict::never},
       {"HEAD renewal and tick", aged, [](B& b) { return b.renewing_blob("app", "old"); },
-       [](B& b) { return b.ticking(); }, Clash::late},
+       [](B& b) { return b.ticking(); }, Conflict::late},
       {"tag delete and push of the tag", common, [](B& b) { return b.deleting_tag("app", "latest"); },
-       [](B& b) { return b.putting("app", "m2", image({"layer"}), {"latest"}); }, Clash::always},
+       [](B& b) { return b.putting("app", "m2", image({"layer"}), {"latest"}); }, Conflict::always},
       {"tag delete and push of another", common, [](B& b) { return b.deleting_tag("app", "latest"); }, put_new,
-       Clash::never},
+       Conflict::never},
       {"tag delete and delete of its manifest", common, [](B& b) { return b.deleting_tag("app", "latest"); },
-       [](B& b) { return b.deleting_manifest("app", "m1"); }, Clash::always},
+       [](B& b) { return b.deleting_manifest("app", "m1"); }, Conflict::always},
       {"two deletes in a repository", common, [](B& b) { return b.deleting_manifest("app", "m2"); },
-       [](B& b) { return b.deleting_blob("app", "other"); }, Clash::always},
-      {"two sweeps", aged, sweep_old, sweep_m2, Clash::always},
+       [](B& b) { return b.deleting_blob("app", "other"); }, Conflict::always},
+      {"two sweeps", aged, sweep_old, sweep_m2, Conflict::always},
       {"expiry of a tag and a push of it", common, expire_latest,
-       [](B& b) { return b.putting("app", "m2", image({"layer"}), {"latest"}); }, Clash::always},
-      {"expiry of a tag and a push of another", common, expire_latest, put_new, Clash::never},
-      {"undo of a sweep and the sweep of its grave", swept, put_back_m2,
-       [](B& b) { return b.sweeping("app", {{SweepKind::tombstone, digest("m2"), {}}}); }, Clash::always},
-      {"undo of a sweep and a blob delete", swept, put_back_m2, [](B& b) { return b.deleting_blob("app", "other"); },
-       Clash::always},
-      {"undo of an expiry and a push of the tag", expired, put_back_latest,
-       [](B& b) { return b.putting("app", "m2", image({"layer"}), {"latest"}); }, Clash::always},
-      {"undo of an expiry and a delete of its manifest", expired, put_back_latest,
-       [](B& b) { return b.deleting_manifest("app", "m1"); }, Clash::always},
-      {"two ticks", common, [](B& b) { return b.ticking(); }, [](B& b) { return b.ticking(); }, Clash::always},
-      {"two starts of a node", common, restart, restart, Clash::always},
+       [](B& b) { return b.putting("app", "m2", image({"layer"}), {"latest"}); }, Conflict::always},
+      {"expiry of a tag and a push of another", common, expire_latest, put_new, Conflict::never},
+      {"undo of a sweep and the sweep of its tombstone", swept, restore_m2,
+       [](B& b) { return b.sweeping("app", {{SweepKind::tombstone, digest("m2"), {}}}); }, Conflict::always},
+      {"undo of a sweep and a blob delete", swept, restore_m2, [](B& b) { return b.deleting_blob("app", "other"); },
+       Conflict::always},
+      {"undo of an expiry and a push of the tag", expired, restore_latest,
+       [](B& b) { return b.putting("app", "m2", image({"layer"}), {"latest"}); }, Conflict::always},
+      {"undo of an expiry and a delete of its manifest", expired, restore_latest,
+       [](B& b) { return b.deleting_manifest("app", "m1"); }, Conflict::always},
+      {"two ticks", common, [](B& b) { return b.ticking(); }, [](B& b) { return b.ticking(); }, Conflict::always},
+      {"two starts of a node", common, restart, restart, Conflict::always},
   };
   return all;
 }
@@ -164,34 +165,34 @@ void run(const Race& race, bool swapped) {
   }
   ASSERT_TRUE(one.commit && two.commit);
   EXPECT_FALSE(fixture.conflicts(one));
-  EXPECT_EQ(fixture.conflicts(two), race.clash == Clash::always || (race.clash == Clash::late && swapped));
+  EXPECT_EQ(fixture.conflicts(two), race.expected == Conflict::always || (race.expected == Conflict::late && swapped));
 }
 
-TEST(CommitTable, PartnersConflictExactlyWhereTheyMust) {
+TEST(CommitTable, ConcurrentOperationsConflictExactlyAsSpecified) {
   for (const Race& race : races()) {
     run(race, false);
     run(race, true);
   }
 }
 
-TEST(CommitTable, TwoFoundersConflict) {
+TEST(CommitTable, TwoBootstrapsConflict) {
   Fixture fixture(false);
-  const auto founding = [](std::string id) -> Planner {
-    return [id](const Planning& p) { return plan_first_start(p, id, NodeRecord{}, Fixture::tick_length); };
+  const auto bootstrap = [](std::string id) -> Planner {
+    return [id](const Planning& p) { return plan_bootstrap(p, id, NodeRecord{}, Fixture::tick_length); };
   };
   Plan one;
   Plan two;
   {
     Snapshot view = fixture.now();
-    one = planned(founding("a"), view, "one");
-    two = planned(founding("b"), view, "two");
+    one = planned(bootstrap("a"), view, "one");
+    two = planned(bootstrap("b"), view, "two");
   }
   EXPECT_FALSE(fixture.conflicts(one));
   EXPECT_TRUE(fixture.conflicts(two));
-  EXPECT_EQ(fixture.refusal(founding("b")), ErrorCode::exists);
+  EXPECT_EQ(fixture.refusal(bootstrap("b")), ErrorCode::exists);
 }
 
-TEST(CommitTable, BeforeTheFirstStartNothingCanBePushed) {
+TEST(CommitTable, PushFailsBeforeBootstrap) {
   Fixture fixture(false);
   EXPECT_EQ(fixture.refusal(fixture.linking("app", "x")), ErrorCode::unavailable);
 }
@@ -199,20 +200,20 @@ TEST(CommitTable, BeforeTheFirstStartNothingCanBePushed) {
 TEST(CommitTable, ASweepOfADeposedLeaderDoesNothing) {
   Fixture fixture;
   aged(fixture);
-  const TaskHold hold{keys::task("sweep"), 999};  // leadership that is not ours
+  const TaskLeadership leadership{keys::task("sweep"), 999};  // Leadership with the wrong create revision.
   Plan plan;
   {
     Snapshot view = fixture.now();
     plan = planned(
-        [hold](const Planning& p) {
-          return plan_sweep(p, name("app"), {{SweepKind::link, digest("old"), {}}}, SweepRules{}, hold);
+        [leadership](const Planning& p) {
+          return plan_sweep(p, name("app"), {{SweepKind::link, digest("old"), {}}}, SweepRules{}, leadership);
         },
         view, "one");
   }
   EXPECT_TRUE(fixture.conflicts(plan));
 }
 
-TEST(CommitTable, EveryWrittenKeyIsComparedExceptTheOuterDoor) {
+TEST(CommitTable, EveryWrittenKeyIsComparedExceptPushGuard) {
   for (const Race& race : races()) {
     SCOPED_TRACE(race.what);
     Fixture fixture;
@@ -237,7 +238,7 @@ TEST(Plans, AnOldReceiptMustBeRenewed) {
   Fixture fixture;
   const Planner stale = fixture.linking("app", "x");
   fixture.tick(1);
-  fixture.must(stale);  // one tick old: counts
+  fixture.must(stale);  // A receipt that is one tick old still counts.
   fixture.tick(1);
   EXPECT_EQ(fixture.refusal(stale), ErrorCode::conflict);
   LinkUpload other_disk{name("app"), digest("x"), 1, {{"n1", "disk-of-before", fixture.catalog->newest_tick()}}};
@@ -254,10 +255,11 @@ TEST(Plans, APushNeedsEverythingItRefersTo) {
   with_foreign->foreign.push_back(testing::blob("foreign"));
   fixture.put("app", "m", with_foreign);
   fixture.put("app", "i", index({"m"}));
-  EXPECT_FALSE(fixture.now().blob(name("app"), digest("foreign")).value());  // named, but not here
+  // A foreign blob is referenced but not present.
+  EXPECT_FALSE(fixture.now().blob(name("app"), digest("foreign")).value());
 }
 
-TEST(Plans, RightsAndPreconditionsSeeWhatEachTagShows) {
+TEST(Plans, PermissionChecksAndPreconditionsSeeCurrentTags) {
   Fixture fixture;
   fixture.link("app", "layer");
   fixture.put("app", "m1", image({"layer"}), {"a"});
@@ -271,10 +273,10 @@ TEST(Plans, RightsAndPreconditionsSeeWhatEachTagShows) {
   const auto plan = [&put](const Planning& p) { return plan_put_manifest(p, put); };
   EXPECT_EQ(fixture.refusal(plan), ErrorCode::denied);
   EXPECT_EQ(asked.front(), "a=" + digest("m1").text());
-  EXPECT_FALSE(fixture.now().tag(name("app"), tag("b")).value());  // nothing of it happened
+  EXPECT_FALSE(fixture.now().tag(name("app"), tag("b")).value());  // The push had no effect.
   put.may_put_tag = nullptr;
   put.if_match = digest("m1");
-  EXPECT_EQ(fixture.refusal(plan), ErrorCode::precondition);  // b shows nothing
+  EXPECT_EQ(fixture.refusal(plan), ErrorCode::precondition);  // Tag "b" does not exist.
   put.tags = {tag("a")};
   fixture.must(plan);
   put.if_match.reset();
@@ -284,8 +286,8 @@ TEST(Plans, RightsAndPreconditionsSeeWhatEachTagShows) {
   fixture.must(plan);
 }
 
-// Pushed again between the decision and its commit.
-TEST(Plans, ATagOfASubjectThatIsThereAgainStays) {
+// The subject is pushed between the retention decision and its commit.
+TEST(Plans, TagDoesNotExpireWhileItsSubjectExists) {
   Fixture fixture;
   fixture.link("app", "layer");
   fixture.put("app", "signature", image({"layer"}), {"sig"});
@@ -301,7 +303,7 @@ TEST(Plans, ATagOfASubjectThatIsThereAgainStays) {
   EXPECT_FALSE(fixture.now().tag(name("app"), tag("sig")).value());
 }
 
-TEST(Plans, TooManyTagsAreRefusedAndTheMostFit) {
+TEST(Plans, TagLimitIsAcceptedAndOneMoreIsRejected) {
   Fixture fixture;
   std::vector<std::string> tags;
   for (int i = 0; i < 100; ++i) tags.push_back("t" + std::to_string(i));
@@ -311,7 +313,7 @@ TEST(Plans, TooManyTagsAreRefusedAndTheMostFit) {
   EXPECT_EQ(fixture.refusal(fixture.putting("app", "m", image({}), tags)), ErrorCode::too_many);
 }
 
-TEST(Plans, WhatIsNeededCannotBeDeleted) {
+TEST(Plans, ReferencedContentCannotBeDeleted) {
   Fixture fixture;
   common(fixture);
   fixture.put("app", "idx", index({"m2"}), {"multi"});
@@ -326,7 +328,7 @@ TEST(Plans, WhatIsNeededCannotBeDeleted) {
   EXPECT_EQ(fixture.refusal(fixture.deleting_blob("app", "other")), ErrorCode::not_found);
 }
 
-TEST(Plans, AMountNeedsItsSourceAndAManifestAloneIsOne) {
+TEST(Plans, MountRequiresBlobInSourceRepository) {
   Fixture fixture;
   common(fixture);
   EXPECT_EQ(fixture.refusal(fixture.mounting("copy", "app", "nothing")), ErrorCode::not_found);
@@ -338,7 +340,7 @@ TEST(Plans, AMountNeedsItsSourceAndAManifestAloneIsOne) {
   EXPECT_EQ(fixture.refusal(fixture.mounting("copy", "app", "other")), ErrorCode::not_found);
 }
 
-TEST(Plans, HeadRenewsOnlyWhatNothingHoldsAndOnlyAfterTwoTicks) {
+TEST(Plans, HeadRenewsOnlyUnreferencedRecordsAfterTwoTicks) {
   Fixture fixture;
   common(fixture);
   const auto changed = [&fixture](const Planner& planner) { return fixture.submit(planner).value().changed; };
@@ -347,36 +349,36 @@ TEST(Plans, HeadRenewsOnlyWhatNothingHoldsAndOnlyAfterTwoTicks) {
   fixture.tick(1);
   EXPECT_TRUE(changed(fixture.renewing_blob("app", "other")));
   EXPECT_FALSE(changed(fixture.renewing_blob("app", "other")));
-  EXPECT_FALSE(changed(fixture.renewing_blob("app", "layer")));  // a manifest holds it
+  EXPECT_FALSE(changed(fixture.renewing_blob("app", "layer")));  // A manifest references it.
   const auto renew = [](std::string id) -> Planner {
     return [d = digest(id)](const Planning& p) { return plan_renew_manifest(p, name("app"), d); };
   };
-  EXPECT_FALSE(changed(renew("m1")));  // tagged
+  EXPECT_FALSE(changed(renew("m1")));  // It has a tag.
   EXPECT_TRUE(changed(renew("m2")));
   EXPECT_EQ(fixture.refusal(renew("nothing")), ErrorCode::not_found);
 }
 
-TEST(Plans, ANewDiskVoidsWhatTheNodeHeld) {
+TEST(Plans, NewDiskDeletesWatermark) {
   Fixture fixture;
-  const auto put_holds = [](const Planning& p) -> Result<Plan> {
-    meta::Commit commit{p.operation, {}, {{keys::holds("n1"), "{}", 0}}, {}};
+  const auto put_watermark = [](const Planning& p) -> Result<Plan> {
+    meta::Commit commit{p.operation, {}, {{keys::watermark("n1"), "{}", 0}}, {}};
     return Plan{commit, std::nullopt};
   };
-  fixture.must(put_holds);
+  fixture.must(put_watermark);
   fixture.must(restart(fixture));
-  EXPECT_NE(fixture.now().mod_of(keys::holds("n1")).value(), 0u);
-  EXPECT_EQ(fixture.refusal(restart(fixture)), ErrorCode::conflict);  // alive
+  EXPECT_NE(fixture.now().mod_of(keys::watermark("n1")).value(), 0u);
+  EXPECT_EQ(fixture.refusal(restart(fixture)), ErrorCode::conflict);  // The node is still alive.
   fixture.must([](const Planning& p) -> Result<Plan> {
     return Plan{meta::Commit{p.operation, {}, {}, {keys::alive("n1")}}, std::nullopt};
   });
   NodeRecord fresh = fixture.node_record();
   fresh.disk = "disk-2";
   fixture.must([fresh](const Planning& p) { return plan_node_start(p, "n1", fresh); });
-  EXPECT_EQ(fixture.now().mod_of(keys::holds("n1")).value(), 0u);
+  EXPECT_EQ(fixture.now().mod_of(keys::watermark("n1")).value(), 0u);
 }
 
-// Ever fewer marks of what is long ago, and an age is late by a sixteenth at most.
-TEST(Plans, TheClockThinsItsMarksAndAgesFollowIt) {
+// A computed age is at most a sixteenth too low.
+TEST(Plans, TickHistoryIsThinnedWithBoundedError) {
   Fixture fixture;
   fixture.link("app", "x");
   const Revision mod = fixture.now().mod_of(keys::link(name("app"), digest("x"))).value();

@@ -6,9 +6,9 @@
 namespace hansa::catalog {
 namespace {
 
-struct Shown {
+struct ReadSet {
   std::vector<meta::Compare> records;
-  bool comparable = true;  // nothing was asked that a compare cannot vouch for
+  bool comparable = true;  // False if the planner made a query that no compare can validate.
 };
 
 bool has_compare(const meta::Commit& commit, const meta::Compare& wanted) {
@@ -21,18 +21,18 @@ bool has_compare(const meta::Commit& commit, const meta::Compare& wanted) {
 
 class Speculation::Guess final : public meta::sqlite::ReadTransaction, private meta::sqlite::Connection {
  public:
-  Guess(Speculation& owner, Shown& shown) : owner_(owner), shown_(shown) {}
+  Guess(Speculation& owner, ReadSet& read_set) : owner_(owner), read_set_(read_set) {}
 
   Result<std::unique_ptr<meta::KeyValue>> get(std::string_view key) override {
     std::unique_ptr<meta::KeyValue> record;
     if (split_key(key).kind != KeyKind::link) {
       HANSA_TRY(record, owner_.recall(key));
     }
-    shown_.records.push_back({.key = std::string(key), .equals = record == nullptr ? 0 : record->mod});
+    read_set_.records.push_back({.key = std::string(key), .equals = record == nullptr ? 0 : record->mod});
     return record;
   }
   Revision revision() const override {
-    shown_.comparable = false;
+    read_set_.comparable = false;
     return 0;
   }
   Result<std::vector<meta::KeyValue>> range(std::string_view, std::string_view, std::size_t) override {
@@ -46,20 +46,20 @@ class Speculation::Guess final : public meta::sqlite::ReadTransaction, private m
   std::int64_t changes() const override { return 0; }
   std::int64_t last_insert_id() const override { return 0; }
   Error refuse() {
-    shown_.comparable = false;
-    return make_error(ErrorCode::unsupported, "this needs a snapshot");
+    read_set_.comparable = false;
+    return make_error(ErrorCode::unsupported, "this query needs a snapshot");
   }
 
   Speculation& owner_;
-  Shown& shown_;
+  ReadSet& read_set_;
 };
 
 std::optional<Plan> Speculation::plan(const std::function<Result<Plan>(Snapshot&)>& planner) {
-  Shown shown;
-  Snapshot guess(std::make_unique<Guess>(*this, shown), decoded_);
+  ReadSet read_set;
+  Snapshot guess(std::make_unique<Guess>(*this, read_set), decoded_);
   auto planned = planner(guess);
-  if (!planned || !planned->commit || !shown.comparable) return std::nullopt;
-  for (meta::Compare& record : shown.records) {
+  if (!planned || !planned->commit || !read_set.comparable) return std::nullopt;
+  for (meta::Compare& record : read_set.records) {
     if (!has_compare(*planned->commit, record)) planned->commit->compares.push_back(std::move(record));
   }
   return *std::move(planned);
@@ -70,7 +70,7 @@ void Speculation::forget() {
   records_.clear();
 }
 
-// What is absent is not remembered: the commit may be the one that makes it.
+// Absence is not cached, because this commit may create the record.
 Result<std::unique_ptr<meta::KeyValue>> Speculation::recall(std::string_view key) {
   {
     const MutexLock guard(mutex_);

@@ -1,11 +1,11 @@
-// Speculation: a commit planned without a snapshot (optimistic concurrency control, Kung and Robinson 1981).
+// Plans a commit without a snapshot, using optimistic concurrency control (Kung and Robinson, 1981).
 //
-// After every commit SQLite's readers begin with an empty cache, so a snapshot for each link reads many pages anew.
-// But all that a link is planned from seldom changes, and the link itself is new as a rule. So the planner is shown
-// records as they were when last read, and no link at all; and the commit compares every record that it was shown. It
-// takes effect only if the guess was right, and then writes what a plan from a snapshot would have written.
+// SQLite readers start with an empty page cache after every commit, so a snapshot for each link would read many pages
+// again. However, the records that a link depends on rarely change, and the link itself is usually new. The planner is
+// therefore given cached records and sees every link as absent, and the commit compares every record that the planner
+// read. The commit succeeds only if the guess was right, in which case it equals the plan from a snapshot.
 //
-// Thread-safe.
+// Thread safety: all methods are thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -15,24 +15,24 @@
 #include <optional>
 #include <string>
 
+#include "base/mutex.h"
 #include "catalog/plan/plan.h"
 #include "meta/sqlite/database.h"
-#include "base/mutex.h"
 
 namespace hansa::catalog {
 
-inline constexpr std::size_t max_remembered_records = 1024;  // one for each repository that is pushed to, and a few
+inline constexpr std::size_t max_remembered_records = 1024;  // One per repository that receives pushes, plus a few.
 
 class Speculation {
  public:
   using Read = std::function<Result<std::unique_ptr<meta::sqlite::ReadTransaction>>()>;
-  // `read` gives the records that are not remembered; `decoded` outlives this.
+  // `read` is used for records that are not cached. `decoded` must outlive this object.
   Speculation(Read read, DecodeCaches& decoded) : read_(std::move(read)), decoded_(decoded) {}
 
-  // Empty unless the planner wants a commit, and has read records by their keys only: a refusal, or that nothing is to
-  // do, may rest on a wrong guess which nothing would find out.
+  // Returns the plan if it contains a commit and the planner read records only by key. Otherwise returns nullopt,
+  // because no compare would detect that a rejection or an empty plan was based on a wrong guess.
   std::optional<Plan> plan(const std::function<Result<Plan>(Snapshot&)>& planner);
-  // After a guess that led to no commit: all is read anew.
+  // Clears the cache. Call this after a guess that did not lead to a commit.
   void forget();
 
  private:
@@ -42,7 +42,7 @@ class Speculation {
   const Read read_;
   DecodeCaches& decoded_;
   Mutex mutex_;
-  std::map<std::string, meta::KeyValue, std::less<>> records_;
+  std::map<std::string, meta::KeyValue, std::less<>> records_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::catalog

@@ -1,4 +1,4 @@
-// Commits that are planned from a guess: right ones need no snapshot, wrong ones change nothing.
+// Tests of speculative planning. A right guess needs no snapshot, and a wrong guess changes nothing.
 #include "catalog/plan/speculation.h"
 
 #include <gtest/gtest.h>
@@ -8,8 +8,8 @@
 namespace hansa::catalog {
 namespace {
 
-using testing::Fixture;
 using testing::digest;
+using testing::Fixture;
 using testing::name;
 
 class Speculations : public ::testing::Test {
@@ -41,7 +41,7 @@ TEST_F(Speculations, AFurtherLinkIsPlannedWithoutReadingTheDatabase) {
   EXPECT_TRUE(linked("three"));
 }
 
-TEST_F(Speculations, ARecordThatWasShownIsComparedAlsoIfThePlannerDidNot) {
+TEST_F(Speculations, EveryRecordReadIsComparedEvenIfPlannerOmitsIt) {
   const Planner careless = [](const Planning& p) -> Result<Plan> {
     HANSA_TRY(const auto tick, p.view.tick());
     return Plan{meta::Commit{p.operation, {}, {{"task/seen", std::to_string(tick->record.number), 0}}, {}}, {}};
@@ -53,7 +53,7 @@ TEST_F(Speculations, ARecordThatWasShownIsComparedAlsoIfThePlannerDidNot) {
   EXPECT_FALSE(fixture.conflicts(guess(careless).value()));
 }
 
-TEST_F(Speculations, WhatNoCompareVouchesForGivesNoPlan) {
+TEST_F(Speculations, EmptyPlansAndRangeReadsAreNotSpeculated) {
   EXPECT_FALSE(guess([](const Planning&) -> Result<Plan> { return Plan{}; }));
   const Planner heedless = [](const Planning& p) -> Result<Plan> {
     const bool listed = p.view.range("repo/", "", 1).has_value();
@@ -64,17 +64,17 @@ TEST_F(Speculations, WhatNoCompareVouchesForGivesNoPlan) {
 
 TEST_F(Speculations, AWrongGuessIsPlannedAgainFromASnapshot) {
   ASSERT_TRUE(submit(fixture.linking("app", "one")));
-  const auto again = submit(fixture.linking("app", "one"));  // the link is there
+  const auto again = submit(fixture.linking("app", "one"));  // The link already exists.
   ASSERT_TRUE(again) << describe(again.error());
   EXPECT_EQ(fixture.now().link(name("app"), digest("one")).value()->mod, again->revision);
   ASSERT_TRUE(submit(fixture.linking("app", "two")));
-  fixture.tick();  // the receipt is of a tick that the guess does not know
+  fixture.tick();  // The next receipt is newer than the cached tick.
   ASSERT_TRUE(submit(fixture.linking("app", "three")));
   EXPECT_TRUE(linked("three"));
 }
 
-// The guess knows only the tick of the receipt; the byte sweep may have passed since (H1).
-TEST_F(Speculations, AnOldReceiptIsRefusedHoweverOldTheGuessIs) {
+// The cached tick matches the old receipt, but the blob sweep may have run since (H1).
+TEST_F(Speculations, OldReceiptIsRejectedDespiteStaleCache) {
   ASSERT_TRUE(submit(fixture.linking("app", "one")));
   const Planner late = fixture.linking("app", "two");
   fixture.tick(2);

@@ -1,11 +1,11 @@
-// Changes: which repositories have changed since a snapshot, for those who keep what a snapshot said. A repository is
-// marked before the transaction that changes it can be seen, so that nobody is shown the old state by what is kept
-// after somebody else has seen the new one.
+// Tracks the last revision at which each repository changed, so that caches of query results can be validated. A change
+// is recorded before its transaction becomes visible. A cache therefore never serves the old state after any reader has
+// seen the new one.
 //
-// Holds where revisions only grow and every change is applied (one node: truth and view in one file). A copy that is
-// loaded anew or replaced does neither.
+// This is valid only if revisions always increase and every change is applied, as on a single node. It is not valid for
+// a replica that can be reloaded or replaced.
 //
-// Thread rule: mark on the store's writer, unchanged_since from any thread.
+// Thread safety: record() runs on the store's writer thread; unchanged_since() may be called from any thread.
 #pragma once
 
 #include <array>
@@ -20,22 +20,23 @@ namespace hansa::catalog {
 
 class Changes {
  public:
-  void mark(std::string_view repository, meta::Revision revision) {
-    // A transaction that fails has marked in vain: what is read until the next one is not kept, nothing worse.
-    place(repository).store(revision, std::memory_order_seq_cst);
+  void record(std::string_view repository, meta::Revision revision) {
+    // If the transaction then fails, the only cost is that results are not cached until the next one.
+    bucket(repository).store(revision, std::memory_order_seq_cst);
   }
-  // Whether a snapshot of `revision` still says what the newest one would; true also means that nothing is on its way.
+  // Returns true if the repository has no committed or pending change after `revision`.
   bool unchanged_since(std::string_view repository, meta::Revision revision) const {
     if (mutant(Mutant::lookup_outlives_change)) revision += 20;
-    return places_[index(repository)].load(std::memory_order_seq_cst) <= revision;
+    return buckets_[index(repository)].load(std::memory_order_seq_cst) <= revision;
   }
 
  private:
-  static constexpr std::size_t count = 4096;  // by hash: those that share a place seem to change together
+  // Number of hash buckets. Repositories that share a bucket appear to change together.
+  static constexpr std::size_t count = 4096;
   static std::size_t index(std::string_view repository) { return std::hash<std::string_view>{}(repository) % count; }
-  std::atomic<meta::Revision>& place(std::string_view repository) { return places_[index(repository)]; }
+  std::atomic<meta::Revision>& bucket(std::string_view repository) { return buckets_[index(repository)]; }
 
-  std::array<std::atomic<meta::Revision>, count> places_{};
+  std::array<std::atomic<meta::Revision>, count> buckets_{};
 };
 
 }  // namespace hansa::catalog

@@ -1,6 +1,8 @@
-// Records that are read far more often than they change, as they were last decoded: every plan needs the tick and the
-// layout, and any member's sign of life makes all look at all members again. The key is the stored text, so nothing
-// can be out of date. Thread-safe.
+// Caches decoded records that are read far more often than they change. Every plan needs the tick and the layout, and
+// every liveness update makes each node read all member records again. The cache key is the stored text, so an entry
+// cannot be stale.
+//
+// Thread safety: all methods are thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -9,19 +11,19 @@
 #include <string>
 #include <string_view>
 
+#include "base/mutex.h"
 #include "catalog/records/member_records.h"
 #include "catalog/records/records.h"
-#include "base/mutex.h"
 
 namespace hansa::catalog {
 
-// Of texts of one kind of record; a longer one is kept alone. The records of some sixty members fit.
+// Limit per record type, enough for about sixty members. A longer text is cached on its own.
 inline constexpr std::size_t max_cached_text_bytes = 16 * 1024;
 
 template <class Record, Result<Record> (*Decode)(std::string_view)>
 class DecodeCache {
  public:
-  // As Decode; a text that was seen lately costs a look-up and a copy.
+  // Returns Decode(text). A cache hit costs one lookup and one copy.
   Result<Record> operator()(std::string_view text) {
     {
       const MutexLock lock(mutex_);
@@ -29,7 +31,7 @@ class DecodeCache {
     }
     HANSA_TRY(Record record, Decode(text));
     const MutexLock lock(mutex_);
-    // Most of what has gathered by then was replaced long ago.
+    // By the time the cache is full, most entries belong to overwritten records.
     if (bytes_ + text.size() > max_cached_text_bytes) {
       records_.clear();
       bytes_ = 0;
@@ -40,8 +42,8 @@ class DecodeCache {
 
  private:
   Mutex mutex_;
-  std::map<std::string, Record, std::less<>> records_;
-  std::size_t bytes_ = 0;  // of their keys
+  std::map<std::string, Record, std::less<>> records_ HANSA_GUARDED_BY(mutex_);
+  std::size_t bytes_ HANSA_GUARDED_BY(mutex_) = 0;  // Total size of the keys.
 };
 
 struct DecodeCaches {
@@ -49,7 +51,7 @@ struct DecodeCaches {
   DecodeCache<ClusterLayout, decode_layout> layout;
   DecodeCache<NodeRecord, decode_node> node;
   DecodeCache<AliveRecord, decode_alive> alive;
-  DecodeCache<ReplicationWatermark, decode_holds> holds;
+  DecodeCache<ReplicationWatermark, decode_watermark> watermark;
 };
 
 }  // namespace hansa::catalog

@@ -12,7 +12,7 @@ std::string text_of_tick(TickNumber number) {
   return encode(record);
 }
 
-TEST(DecodeCache, GivesWhatTheTextSaysAlsoAfterAnotherTextAndAfterOneThatCannotBeRead) {
+TEST(DecodeCache, DecodesCorrectlyAfterOtherAndInvalidTexts) {
   DecodeCaches cached;
   for (const TickNumber number : {5U, 5U, 6U, 5U}) {
     const auto record = cached.tick(text_of_tick(number));
@@ -26,13 +26,13 @@ TEST(DecodeCache, GivesWhatTheTextSaysAlsoAfterAnotherTextAndAfterOneThatCannotB
   }
 }
 
-// Gives the number of the call.
+// Returns how often it has been called.
 Result<int> count_calls(std::string_view) {
   static int calls = 0;
   return ++calls;
 }
 
-TEST(DecodeCache, TextsThatTakeTurnsAreDecodedOnceUntilOthersHaveFilledIt) {
+TEST(DecodeCache, DecodesEachTextOnceUntilEvicted) {
   DecodeCache<int, count_calls> cached;
   const int one = *cached("one");
   const int other = *cached("other");

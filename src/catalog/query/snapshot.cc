@@ -11,16 +11,16 @@ namespace {
 
 constexpr std::string_view one_repo = "SELECT id FROM catalog_repo WHERE name=?1";
 constexpr std::string_view one_digest = "SELECT id FROM catalog_digest WHERE name=?1";
-// Of a blob (?1) in a repository (?2). The newest is looked at first: old manifests go first, and their tombstones would be
-// passed over one by one.
-constexpr std::string_view held_by_manifest =
+// ?1 is a blob and ?2 a repository. The search starts at the newest parent, because old manifests are deleted first and
+// their tombstones would have to be skipped one by one.
+constexpr std::string_view newest_parent_query =
     "SELECT h.id FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
     "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.manifest_create>0 ORDER BY r.holder DESC LIMIT 1";
-constexpr std::string_view newest_tombstone_holding =
+constexpr std::string_view newest_tombstone_query =
     "SELECT max(h.grave_mod) FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
     "WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND h.grave_mod>0";
-// What an index lists under an unknown type counts as a layer, and may be a manifest.
-constexpr std::string_view parent_manifest =
+// An index entry with an unknown media type is recorded as a layer, although it may be a manifest.
+constexpr std::string_view parent_index_query =
     "SELECT h.id FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
     "WHERE r.digest=?1 AND r.repo=?2 AND (r.kind=2 OR (r.kind<2 AND h.is_index=1)) "
     "AND h.manifest_create>0 ORDER BY r.holder DESC LIMIT 1";
@@ -57,35 +57,37 @@ Result<std::optional<Stored<NodeRecord>>> Snapshot::node(std::string_view id) {
   return stored<NodeRecord>(keys::node(id), std::ref(decoded_->node));
 }
 Result<std::optional<Stored<RepositoryRecord>>> Snapshot::repository(const oci::RepositoryName& name) {
-  return stored<RepositoryRecord>(keys::repo(name), decode_repository);
+  return stored<RepositoryRecord>(keys::delete_guard(name), decode_repository);
 }
 Result<std::optional<Stored<ManifestRecord>>> Snapshot::manifest_record(const oci::RepositoryName& name,
                                                                         const oci::Digest& d) {
   return stored<ManifestRecord>(keys::manifest(name, d), decode_manifest);
 }
-Result<std::optional<Stored<ManifestTombstone>>> Snapshot::tombstone(const oci::RepositoryName& name, const oci::Digest& d) {
+Result<std::optional<Stored<ManifestTombstone>>> Snapshot::tombstone(const oci::RepositoryName& name,
+                                                                     const oci::Digest& d) {
   return stored<ManifestTombstone>(keys::tombstone(name, d), decode_tombstone);
 }
 Result<std::optional<Stored<LinkRecord>>> Snapshot::link(const oci::RepositoryName& name, const oci::Digest& d) {
   return stored<LinkRecord>(keys::link(name, d), decode_link);
 }
 
-// Sweeps ask it for every row, and what it keeps of past ticks is long: it is not copied.
-Result<const Stored<TickRecord>*> Snapshot::slow_clock() {
+// Returns a pointer because sweeps call this for every row and the tick history is expensive to copy.
+Result<const Stored<TickRecord>*> Snapshot::gc_clock() {
   if (!tick_) HANSA_CHECK(tick());
-  if (!tick_) return make_error(ErrorCode::unavailable, "the catalog has no clock yet: the first start is not done");
+  if (!tick_)
+    return make_error(ErrorCode::unavailable, "the catalog has no GC clock yet because bootstrap has not finished");
   return &*tick_;
 }
 Result<std::uint64_t> Snapshot::age(Revision mod) {
-  HANSA_TRY(const auto* clock, slow_clock());
+  HANSA_TRY(const auto* clock, gc_clock());
   return age_of(clock->record, clock->mod, mod);
 }
 Result<std::int64_t> Snapshot::measured_age(Revision mod) {
-  HANSA_TRY(const auto* clock, slow_clock());
+  HANSA_TRY(const auto* clock, gc_clock());
   return measured_since(clock->record, clock->mod, mod);
 }
 Result<std::int64_t> Snapshot::measured_now() {
-  HANSA_TRY(const auto* clock, slow_clock());
+  HANSA_TRY(const auto* clock, gc_clock());
   return clock->record.measured_ms;
 }
 Result<bool> Snapshot::is_aged(Revision mod, const SweepAge& wanted) {
@@ -147,7 +149,7 @@ Result<std::optional<RepositoryState>> Snapshot::repository_state(const oci::Rep
 
 namespace {
 
-// Columns from `first` on: media type, size, is_index, create, mod.
+// Reads these columns, starting at `first`: media type, size, is_index, create, mod.
 ManifestState manifest_state(const meta::sqlite::Statement& row, const oci::Digest& digest, int first) {
   ManifestState state;
   state.digest = digest;
@@ -209,12 +211,12 @@ Result<std::optional<BlobState>> Snapshot::blob(const oci::RepositoryName& name,
         "catalog_media m ON m.id=r.media WHERE r.digest=?1 AND r.repo=?2 AND r.kind<2 AND "
         "h.manifest_create>0 ORDER BY r.holder DESC LIMIT 1";
     if (mutant(Mutant::tombstone_keeps_blobs)) sql = sql.substr(0, sql.find(" AND h.manifest_create>0"));
-    HANSA_TRY(auto held, read_->connection().prepare(sql));
-    held.bind(1, digest).bind(2, repo);
-    HANSA_TRY(state.held, held.step());
-    if (state.held) {
-      if (!state.linked) state.size = unsigned_of(held.column_int(0));
-      state.media_type = held.column_text(1);
+    HANSA_TRY(auto referenced, read_->connection().prepare(sql));
+    referenced.bind(1, digest).bind(2, repo);
+    HANSA_TRY(state.referenced, referenced.step());
+    if (state.referenced) {
+      if (!state.linked) state.size = unsigned_of(referenced.column_int(0));
+      state.media_type = referenced.column_text(1);
     }
   }
   HANSA_TRY(const auto as_manifest, manifest(name, d));
@@ -223,7 +225,7 @@ Result<std::optional<BlobState>> Snapshot::blob(const oci::RepositoryName& name,
     state.size = as_manifest->size;
     state.media_type = as_manifest->media_type;
   }
-  if (!state.linked && !state.held && !state.manifest) return std::optional<BlobState>();
+  if (!state.linked && !state.referenced && !state.manifest) return std::optional<BlobState>();
   return std::optional(std::move(state));
 }
 
@@ -239,22 +241,22 @@ Result<bool> Snapshot::satisfies_push(const oci::RepositoryName& name, const oci
     if (found && link.column_int(0) == 0) return true;
     if (found) gone_at = unsigned_of(link.column_int(1));
   }
-  HANSA_TRY(const Id manifest_holder, lookup(held_by_manifest, digest, repo));
-  if (manifest_holder != 0) return true;
+  HANSA_TRY(const Id parent_id, lookup(newest_parent_query, digest, repo));
+  if (parent_id != 0) return true;
   HANSA_TRY(const Id own,
             lookup("SELECT id FROM catalog_holder WHERE digest=?1 AND repo=?2 AND manifest_create>0", digest, repo));
   if (own != 0) return true;
-  HANSA_TRY(const Id tombstone, lookup(newest_tombstone_holding, digest, repo));
+  HANSA_TRY(const Id tombstone, lookup(newest_tombstone_query, digest, repo));
   return unsigned_of(tombstone) > gone_at;
 }
 
-Result<std::optional<oci::Digest>> Snapshot::holder_of(const oci::RepositoryName& name, const oci::Digest& d) {
+Result<std::optional<oci::Digest>> Snapshot::parent_of(const oci::RepositoryName& name, const oci::Digest& d) {
   HANSA_TRY(const Id repo, repo_id(name));
   HANSA_TRY(const Id digest, digest_id(d));
   if (repo == 0 || digest == 0) return std::optional<oci::Digest>();
-  HANSA_TRY(const Id holder, lookup(held_by_manifest, digest, repo));
-  if (holder == 0) return std::optional<oci::Digest>();
-  HANSA_TRY(const Id name_id, lookup("SELECT digest FROM catalog_holder WHERE id=?1", holder));
+  HANSA_TRY(const Id parent, lookup(newest_parent_query, digest, repo));
+  if (parent == 0) return std::optional<oci::Digest>();
+  HANSA_TRY(const Id name_id, lookup("SELECT digest FROM catalog_holder WHERE id=?1", parent));
   HANSA_TRY(const oci::Digest found, digest_name(name_id));
   return std::optional(found);
 }
@@ -292,7 +294,7 @@ Result<bool> Snapshot::is_child(const oci::RepositoryName& name, const oci::Dige
   HANSA_TRY(const Id repo, repo_id(name));
   HANSA_TRY(const Id digest, digest_id(d));
   if (repo == 0 || digest == 0) return false;
-  HANSA_TRY(const Id parent, lookup(parent_manifest, digest, repo));
+  HANSA_TRY(const Id parent, lookup(parent_index_query, digest, repo));
   return parent != 0;
 }
 
@@ -302,26 +304,26 @@ Result<bool> Snapshot::was_child(const oci::RepositoryName& name, const oci::Dig
   if (repo == 0 || digest == 0) return false;
   HANSA_TRY(const auto state, manifest_record(name, d));
   if (!state) return false;
-  // Who may push and asks for it renews it, and makes it no image of its own.
+  // Use the push revision, not mod. A renewal by HEAD does not turn a child into an image in its own right.
   HANSA_TRY(const Id lost, lookup("SELECT lost FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
-  HANSA_TRY(const Unheld last, unheld(repo, digest));
+  HANSA_TRY(const RetentionLoss last, retention_loss(repo, digest));
   return last.parent > std::max(state->record.pushed_at(state->mod), unsigned_of(lost));
 }
 
-Result<bool> Snapshot::manifest_held(const oci::RepositoryName& name, const oci::Digest& d) {
+Result<bool> Snapshot::is_manifest_retained(const oci::RepositoryName& name, const oci::Digest& d) {
   HANSA_TRY(const Id repo, repo_id(name));
   HANSA_TRY(const Id digest, digest_id(d));
   if (repo == 0 || digest == 0) return false;
-  return held_by_id(repo, digest);
+  return is_retained_by_id(repo, digest);
 }
 
-Result<bool> Snapshot::held_by_id(Id repo, Id digest) {
+Result<bool> Snapshot::is_retained_by_id(Id repo, Id digest) {
   HANSA_TRY(const Id tagged,
             lookup("SELECT 1 FROM catalog_holder h CROSS JOIN catalog_tag t ON t.digest=h.digest AND t.repo=h.repo "
                    "AND t.mod>=h.manifest_create WHERE h.digest=?1 AND h.repo=?2 AND h.manifest_create>0 LIMIT 1",
                    digest, repo));
   if (tagged != 0) return true;
-  HANSA_TRY(const Id parent, lookup(parent_manifest, digest, repo));
+  HANSA_TRY(const Id parent, lookup(parent_index_query, digest, repo));
   if (parent != 0) return true;
   HANSA_TRY(const Id subject,
             lookup("SELECT s.id FROM catalog_holder h CROSS JOIN catalog_holder s ON s.digest=h.subject AND "
@@ -334,13 +336,13 @@ Result<std::uint64_t> Snapshot::manifest_age(const oci::RepositoryName& name, co
   HANSA_TRY(const Id repo, repo_id(name));
   HANSA_TRY(const Id digest, digest_id(d));
   if (repo == 0 || digest == 0) return std::uint64_t{0};
-  HANSA_TRY(const Unheld unheld_by, unheld(repo, digest));
-  return age(unheld_by.since());
+  HANSA_TRY(const RetentionLoss loss, retention_loss(repo, digest));
+  return age(loss.since());
 }
 
-// A delete leaves a tombstone whose mod says when the parent or the subject went; once that tombstone is swept, it was longer
-// ago than any age asked for.
-Result<Snapshot::Unheld> Snapshot::unheld(Id repo, Id digest) {
+// The tombstone of the parent or subject records when it was deleted. If the tombstone has been swept, the delete is
+// older than any age limit.
+Result<Snapshot::RetentionLoss> Snapshot::retention_loss(Id repo, Id digest) {
   HANSA_TRY(const Id own,
             lookup("SELECT max(manifest_mod, lost) FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
   HANSA_TRY(const Id parent,
@@ -351,19 +353,19 @@ Result<Snapshot::Unheld> Snapshot::unheld(Id repo, Id digest) {
             lookup("SELECT s.grave_mod FROM catalog_holder h CROSS JOIN catalog_holder s ON s.digest=h.subject AND "
                    "s.repo=h.repo WHERE h.digest=?1 AND h.repo=?2 AND h.subject>0",
                    digest, repo));
-  return Unheld{.own = unsigned_of(own), .parent = unsigned_of(parent), .subject = unsigned_of(subject)};
+  return RetentionLoss{.own = unsigned_of(own), .parent = unsigned_of(parent), .subject = unsigned_of(subject)};
 }
 
-Result<bool> Snapshot::named_anywhere(const oci::Digest& d) {
+Result<bool> Snapshot::is_referenced(const oci::Digest& d) {
   HANSA_TRY(const Id pending, lookup("SELECT id FROM catalog_holder WHERE loaded=0 AND id>=?1 LIMIT 1", 0));
   if (pending != 0) return true;
   HANSA_TRY(const Id digest, digest_id(d));
   if (digest == 0) return false;
-  HANSA_TRY(const Id named, lookup("SELECT EXISTS(SELECT 1 FROM catalog_link WHERE digest=?1 AND gone=0) "
-                                   "OR EXISTS(SELECT 1 FROM catalog_ref WHERE digest=?1 AND kind<3) "
-                                   "OR EXISTS(SELECT 1 FROM catalog_holder WHERE digest=?1)",
-                                   digest));
-  return named != 0;
+  HANSA_TRY(const Id referenced, lookup("SELECT EXISTS(SELECT 1 FROM catalog_link WHERE digest=?1 AND gone=0) "
+                                        "OR EXISTS(SELECT 1 FROM catalog_ref WHERE digest=?1 AND kind<3) "
+                                        "OR EXISTS(SELECT 1 FROM catalog_holder WHERE digest=?1)",
+                                        digest));
+  return referenced != 0;
 }
 
 }  // namespace hansa::catalog

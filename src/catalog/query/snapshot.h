@@ -1,11 +1,16 @@
-// Snapshot: the catalog's queries in one read transaction, all at one revision: what exists, who holds what, lists.
+// Snapshot runs the catalog's queries in one read transaction, so all results are from the same revision.
 //
-// Short-lived, one thread, never held across a suspension (a long one keeps the WAL from being reset). A negative
-// answer to a client, and a positive one that no commit re-checks, needs a Catalog::barrier() begun after the request
-// arrived and before the snapshot (H9).
+// The view may lag behind the store. Before the caller reports absence to a client, or reports a result that no commit
+// checks again, it must take the snapshot after a Catalog::barrier() that started after the request arrived (H9).
 //
-// Absence is an empty optional; errors are of the store (unavailable, corrupt, io). Lists are in byte order, `after` is
-// exclusive and need not exist.
+// Queries return nullopt for something that does not exist, and fail only with store errors (unavailable, corrupt, io).
+// Lists are in byte order. `after` is exclusive and need not exist.
+//
+// A "parent" is a manifest or tombstone that references a digest. A parent is "unloaded" if its references are missing
+// from the view (see View).
+//
+// Thread safety: use from one thread and never across a suspension point. A long-lived snapshot prevents SQLite from
+// resetting its WAL.
 #pragma once
 
 #include <algorithm>
@@ -24,7 +29,7 @@
 namespace hansa::catalog {
 
 template <class Record>
-struct Stored {  // a record with its revisions
+struct Stored {  // A record with the revisions at which it was created and last modified.
   Record record;
   Revision create = 0;
   Revision mod = 0;
@@ -32,15 +37,15 @@ struct Stored {  // a record with its revisions
 
 struct RepositoryState {
   std::uint64_t manifests = 0;
-  std::uint64_t tags = 0;   // records, invisible ones included
-  std::uint64_t links = 0;  // without `gone` ones
+  std::uint64_t tags = 0;   // Tag records, including invisible ones.
+  std::uint64_t links = 0;  // Excludes `gone` links.
   std::uint64_t tombstones = 0;
-  Revision touched = 0;        // last change of any of its records, `in/` apart
-  std::uint64_t unloaded = 0;  // holders whose references are not loaded: only tombstones are swept while > 0 (H15)
-  bool populated() const { return manifests + links > 0; }  // shown in lists
+  Revision touched = 0;        // Revision of the last change to any of its records except the push guard.
+  std::uint64_t unloaded = 0;  // Unloaded parents. While there are any, only tombstones are swept (H15).
+  bool populated() const { return manifests + links > 0; }  // Only populated repositories are listed.
 };
 
-struct ManifestState {  // what a pull needs, without decoding the record
+struct ManifestState {  // The fields that a pull needs, available without decoding the record.
   oci::Digest digest;
   oci::ManifestKind kind = oci::ManifestKind::image;
   std::string media_type;
@@ -51,16 +56,17 @@ struct ManifestState {  // what a pull needs, without decoding the record
 
 struct TagState {
   ManifestState manifest;
-  Revision mod = 0;  // of the tag
+  Revision mod = 0;  // Revision of the tag record.
 };
 
-// Why a blob is in a repository (H14): a link that is not gone, a manifest that refers to it, or it is a manifest.
+// A blob is present in a repository if at least one of the three flags is set (H14).
 struct BlobState {
   std::uint64_t size = 0;
-  std::string media_type;  // as a manifest here names it, else application/octet-stream
+  std::string media_type;  // As declared by a manifest in the repository, or application/octet-stream.
+  // The repository has a link to it that is not `gone`.
   bool linked = false;
-  bool held = false;      // a manifest of the repository refers to it (foreign references do not count)
-  bool manifest = false;  // a manifest of the repository has this digest
+  bool referenced = false;  // A manifest in the repository references it, other than as a foreign blob.
+  bool manifest = false;    // It is itself a manifest in the repository.
 };
 
 struct NamePage {
@@ -68,72 +74,73 @@ struct NamePage {
   bool more = false;
 };
 
-// Rows that one list_repositories() looks at: a page of the registry, and the row that tells whether there is more.
-inline constexpr std::size_t max_repositories_looked_at = 1024;
+// Maximum rows that one list_repositories() call scans: enough for one page, plus one row to detect a next page.
+inline constexpr std::size_t max_repositories_scanned = 1024;
 struct RepositoryPage {
   std::vector<std::string> names;
-  bool more = false;  // another one belongs on the list
-  // Not empty: it looked at so many rows that it stopped before it knew whether there is more. Another snapshot goes on
-  // after this name.
-  std::string go_on_after;
+  bool more = false;  // True if another matching repository follows.
+  // If not empty, the scan limit was reached before `more` was known. Continue after this name in a new snapshot.
+  std::string resume_after;
 };
 
 struct ReferrerState {
   ManifestState manifest;
   std::string artifact_type;
   oci::Annotations annotations;
-  bool annotations_in_body = false;  // too large for the record: read the body
+  bool annotations_in_body = false;  // True if the annotations must be read from the manifest body.
 };
 struct ReferrerPage {
-  std::vector<ReferrerState> referrers;  // in the order of their digests
+  std::vector<ReferrerState> referrers;  // In digest order.
   bool more = false;
 };
 
 struct Totals {
-  std::uint64_t repositories = 0;  // populated ones
+  std::uint64_t repositories = 0;  // Populated repositories only.
   std::uint64_t manifests = 0;
   std::uint64_t tags = 0;
   std::uint64_t links = 0;
 };
 
-// What nothing holds, found at leisure; plan_sweep checks every one again.
+// A record that appears to be garbage. plan_sweep() checks each candidate again.
 enum class SweepKind : std::uint8_t { tag, link, manifest, tombstone, expired };
 struct SweepItem {
   SweepKind kind = SweepKind::link;
-  oci::Digest digest;  // link, manifest, tombstone
-  oci::Tag tag;        // tag, expired
+  oci::Digest digest;  // Set for links, manifests and tombstones.
+  oci::Tag tag;        // Set for tags and expired tags.
   bool operator==(const SweepItem&) const = default;
 };
-struct SweepCursor {  // where the search goes on; default: from the start
+struct SweepCursor {  // Position of a scan. The default value is the start.
   SweepKind kind = SweepKind::tag;
   std::string after_tag;
   std::int64_t after_id = 0;
 };
 struct SweepPage {
   std::vector<SweepItem> items;
-  std::optional<SweepCursor> next;  // empty: the repository is done
+  std::optional<SweepCursor> next;  // nullopt when the repository has been scanned completely.
 };
-// What collection waits for. Both are reached: ticks that passed while another grace time was configured had another
-// length, and many short ones are no long time.
+// The minimum age for garbage collection. Both limits must be reached, because ticks that passed under a shorter grace
+// period add up to less time.
 struct SweepAge {
-  std::uint64_t ticks = 10;      // begun since (H6)
-  std::int64_t measured_ms = 0;  // of the slow clock (measured_since)
+  std::uint64_t ticks = 10;      // Ticks begun since the record changed (H6).
+  std::int64_t measured_ms = 0;  // GC clock time; see measured_since().
 };
-enum class SweepReferrers : std::uint8_t {  // which untagged ones go when their subject is not there
+// Selects which untagged referrers are collected when their subject is absent.
+enum class SweepReferrers : std::uint8_t {
   none,
-  not_alone,  // ManifestRecord::alone
+  not_alone,  // All except those with ManifestRecord::alone.
   all,
 };
 struct SweepRules {
   SweepAge age;
-  SweepAge manifest_age;  // of manifests that nothing holds
-  bool manifests = true;  // false: untagged manifests without a subject are kept for ever
+  SweepAge manifest_age;  // Minimum age of manifests that are not retained.
+  bool manifests = true;  // If false, untagged manifests without a subject are kept forever.
   SweepReferrers referrers = SweepReferrers::not_alone;
-  // Tombstones stand as long as any age is counted: what they held or were the subject of takes its age from them.
+  // Tombstones must outlast every other age limit, because the ages of their children and referrers are derived from
+  // them.
   SweepAge tombstone_age() const {
     return {std::max(age.ticks, manifest_age.ticks), std::max(age.measured_ms, manifest_age.measured_ms)};
   }
-  // An expired tag is remembered until what only it held was swept, and the tombstone of that.
+  // An expired tag is kept until its manifest, and then that manifest's tombstone, can have been swept.
   SweepAge expired_age() const { return {2 * tombstone_age().ticks, 2 * tombstone_age().measured_ms}; }
 };
 
@@ -149,21 +156,21 @@ struct Member {
   Revision mod = 0;
 };
 
-struct PullBatch {  // pulls/<node>/<batch>
+struct PullBatch {  // The record at pulls/<node>/<batch>.
   std::string node;
   std::string batch;
   PullBatchRecord record;
   Revision mod = 0;
 };
 
-struct NamedPage {
+struct DigestPage {
   std::vector<oci::Digest> digests;
-  std::optional<std::int64_t> next;  // where to go on; empty: done
+  std::optional<std::int64_t> next;  // Cursor for the next page; nullopt at the end.
 };
 
 class Snapshot {
  public:
-  // `decoded` outlives it.
+  // `decoded` must outlive the snapshot.
   Snapshot(std::unique_ptr<meta::sqlite::ReadTransaction> read, DecodeCaches& decoded)
       : read_(std::move(read)), decoded_(&decoded) {}
 
@@ -172,7 +179,7 @@ class Snapshot {
   Result<std::vector<meta::KeyValue>> range(std::string_view prefix, std::string_view after, std::size_t limit) {
     return read_->range(prefix, after, limit);
   }
-  Result<Revision> mod_of(std::string_view key);  // 0: absent
+  Result<Revision> mod_of(std::string_view key);  // Returns 0 if the key is absent.
 
   // Records.
   Result<std::optional<Stored<TickRecord>>> tick();
@@ -180,128 +187,135 @@ class Snapshot {
   Result<std::optional<Stored<NodeRecord>>> node(std::string_view id);
   Result<std::optional<Stored<RepositoryRecord>>> repository(const oci::RepositoryName& name);
   Result<std::optional<Stored<ManifestRecord>>> manifest_record(const oci::RepositoryName& name, const oci::Digest& d);
-  // Whether the subject went after the referrer was pushed, by a client's delete or by itself. What remembers it goes
-  // after the grace time.
+  // Returns true if the referrer's subject was deleted after the referrer was pushed, either by a client or by garbage
+  // collection of a subject that the same user pushed. The answer depends on the tombstone, which is swept after the
+  // grace period.
   Result<bool> subject_deleted_since(const oci::RepositoryName& name, const Stored<ManifestRecord>& referrer);
   Result<std::optional<Stored<ManifestTombstone>>> tombstone(const oci::RepositoryName& name, const oci::Digest& d);
-  Result<std::optional<Stored<LinkRecord>>> link(const oci::RepositoryName& name, const oci::Digest& d);  // gone or not
-  Result<std::vector<Member>> nodes();  // gone ones too, in the order of their ids
-  Result<std::optional<Stored<ReplicationWatermark>>> holds(std::string_view id);
+  // Also returns `gone` links.
+  Result<std::optional<Stored<LinkRecord>>> link(const oci::RepositoryName& name, const oci::Digest& d);
+  Result<std::vector<Member>> nodes();  // Ordered by id, including nodes that are gone.
+  Result<std::optional<Stored<ReplicationWatermark>>> watermark(std::string_view id);
   Result<std::optional<Stored<AliveRecord>>> alive(std::string_view id);
-  // Counters of pulls (catalog/plan/counter_plan.h).
-  Result<std::vector<PullBatch>> pull_batches(std::size_t limit);  // in the order of their keys
+  // Pull statistics (catalog/plan/counter_plan.h).
+  Result<std::vector<PullBatch>> pull_batches(std::size_t limit);  // In key order.
   Result<std::optional<Stored<FoldedRecord>>> folded(std::string_view id);
   Result<std::optional<Stored<StatsRecord>>> stats(const oci::RepositoryName& name);
-  // Ticks begun after `mod`. unavailable before the first start.
+  // Returns the number of ticks that began after revision `mod`. Fails with ErrorCode::unavailable before bootstrap.
   Result<std::uint64_t> age(Revision mod);
-  // The same by the slow clock, and that clock, in milliseconds (measured_since).
+  // Return the age of `mod` and the current time on the GC clock, in milliseconds.
   Result<std::int64_t> measured_age(Revision mod);
   Result<std::int64_t> measured_now();
 
-  // What exists.
+  // Repository contents.
   Result<std::optional<RepositoryState>> repository_state(const oci::RepositoryName& name);
   Result<std::optional<ManifestState>> manifest(const oci::RepositoryName& name, const oci::Digest& d);
-  Result<std::optional<TagState>> tag(const oci::RepositoryName& name, const oci::Tag& tag);     // visible ones (H13)
-  Result<std::optional<BlobState>> blob(const oci::RepositoryName& name, const oci::Digest& d);  // present ones (H14)
-  // Whether a push may refer to the blob: present, or held by a tombstone newer than a gone mark (H14).
+  // Returns only visible tags, which are those set since their manifest was last created (H13).
+  Result<std::optional<TagState>> tag(const oci::RepositoryName& name, const oci::Tag& tag);
+  // Returns only blobs that are present in the repository (H14).
+  Result<std::optional<BlobState>> blob(const oci::RepositoryName& name, const oci::Digest& d);
+  // Returns true if a pushed manifest may reference the blob: the blob is present, or a tombstone references it and the
+  // blob was not deleted after that (H14).
   Result<bool> satisfies_push(const oci::RepositoryName& name, const oci::Digest& d);
-  // Some manifest of the repository that refers to the blob (not as foreign).
-  Result<std::optional<oci::Digest>> holder_of(const oci::RepositoryName& name, const oci::Digest& d);
-  // Whether the references of the manifest or tombstone are in the view; true if there is neither (H15).
+  // Returns any manifest in the repository that references the blob, other than as a foreign blob.
+  Result<std::optional<oci::Digest>> parent_of(const oci::RepositoryName& name, const oci::Digest& d);
+  // Returns false only if `d` is an unloaded manifest or tombstone (H15).
   Result<bool> is_loaded(const oci::RepositoryName& name, const oci::Digest& d);
-  // What it refers to, foreign blobs apart; nullopt: not loaded.
+  // Returns the references of a manifest or tombstone, excluding foreign blobs, or nullopt if it is unloaded.
   Result<std::optional<std::vector<oci::Digest>>> references(const oci::RepositoryName& name, const oci::Digest& d);
-  // Whether an index of the repository lists the manifest.
+  // Returns true if an index in the repository lists the manifest.
   Result<bool> is_child(const oci::RepositoryName& name, const oci::Digest& d);
-  // Whether the last that kept the manifest was an index, which went. Known while the index's tombstone stands.
+  // Returns true if the manifest was last retained by an index that has been deleted and still has a tombstone.
   Result<bool> was_child(const oci::RepositoryName& name, const oci::Digest& d);
-  // Whether a visible tag, an index or an existing subject keeps the manifest.
-  Result<bool> manifest_held(const oci::RepositoryName& name, const oci::Digest& d);
-  // Age of a manifest that nothing holds: ticks since its mod and since it lost its last tag, parent or subject (H6).
+  // Returns true if a visible tag, an index or an existing subject protects the manifest from garbage collection.
+  Result<bool> is_manifest_retained(const oci::RepositoryName& name, const oci::Digest& d);
+  // Returns the ticks since the manifest was last written or lost its last tag, parent or subject (H6).
   Result<std::uint64_t> manifest_age(const oci::RepositoryName& name, const oci::Digest& d);
-  // Whether any record of any repository names the digest, tombstones included: the byte sweep keeps its file (H1). A
-  // `gone` link and a foreign reference name nothing. True for every digest while anything is unloaded (H15).
-  Result<bool> named_anywhere(const oci::Digest& d);
-  // Whether a client may ask some repository for the digest: as named_anywhere(), without tombstones.
-  Result<bool> shown_anywhere(const oci::Digest& d);
-  // Since which revision the digest has been named: the smallest create of the manifests, mod of the tombstones and links
-  // that name it; 0: nothing does. Meaningful once nothing is unloaded (design review, section 3).
-  Result<Revision> since_of(const oci::Digest& d);
-  // The same or a later one, in a time that does not grow with how many name it: for what it does no harm to know late.
-  Result<Revision> since_about(const oci::Digest& d);
-  // Bytes of a blob by any record that names it; 0: none says.
+  // Returns true if any record in any repository, including a tombstone, references the digest. The blob sweep keeps
+  // such files (H1). `gone` links and foreign references do not count. Returns true for every digest while any parent
+  // is unloaded (H15).
+  Result<bool> is_referenced(const oci::Digest& d);
+  // Returns true if a client can pull the digest from some repository. Unlike is_referenced(), ignores tombstones.
+  Result<bool> is_visible(const oci::Digest& d);
+  // Returns the revision since which the digest has been referenced, or 0 if it is unreferenced. This is the lowest
+  // create revision of the manifests, and mod revision of the tombstones and links, that reference it. The result is
+  // valid only if no parent is unloaded.
+  Result<Revision> referenced_since(const oci::Digest& d);
+  // Like referenced_since(), but takes bounded time and may return a later revision.
+  Result<Revision> referenced_since_estimate(const oci::Digest& d);
+  // Returns the blob's size in bytes according to any record that references it, or 0 if there is none.
   Result<std::uint64_t> size_of(const oci::Digest& d);
-  // Everything that is named, in the order of the view's ids, which rise as digests come: looks at up to `limit` rows.
-  Result<NamedPage> named(std::int64_t after, std::size_t limit);
+  // Lists referenced digests in the order in which the view first saw them. Scans at most `limit` rows.
+  Result<DigestPage> referenced_digests(std::int64_t after, std::size_t limit);
 
   // Lists.
   Result<NamePage> list_tags(const oci::RepositoryName& name, std::string_view after, std::size_t limit);
   Result<std::vector<oci::Tag>> tags_of(const oci::RepositoryName& name, const oci::Digest& d, std::size_t limit);
-  // Populated repositories that `readable` lets through (absent: all).
+  // Lists the populated repositories that `readable` accepts, or all of them if it is null.
   Result<RepositoryPage> list_repositories(std::string_view after, std::size_t limit,
                                            const std::function<bool(const oci::RepositoryName&)>& readable = nullptr);
-  // Every repository that has a record or was ever touched, for sweeps.
+  // Lists every repository that has ever had a record, for sweeps.
   Result<NamePage> all_repositories(std::string_view after, std::size_t limit);
-  // `types`: any of these artifact types; empty: all.
+  // Lists referrers whose artifact type is in `types`, or all referrers if `types` is empty.
   Result<ReferrerPage> list_referrers(const oci::RepositoryName& name, const oci::Digest& subject,
                                       const std::vector<std::string>& types, const std::optional<oci::Digest>& after,
                                       std::size_t limit, std::size_t max_bytes);
-  // Repositories in which the blob is present, for mounts without a source.
-  Result<std::vector<oci::RepositoryName>> repositories_holding(const oci::Digest& d, std::size_t limit);
+  // Returns repositories in which the blob is present. Used for mounts without a source repository.
+  Result<std::vector<oci::RepositoryName>> repositories_with_blob(const oci::Digest& d, std::size_t limit);
   Result<Totals> totals();
 
-  // Retention and its undo (catalog/plan/plan_retention.h).
+  // Retention and restore (catalog/plan/plan_retention.h).
   Result<std::optional<Stored<TagRecord>>> tag_record(const oci::RepositoryName& name, const oci::Tag& tag);
   Result<std::optional<Stored<TagRecord>>> expired_tag(const oci::RepositoryName& name, const oci::Tag& tag);
-  Result<std::vector<TagDetail>> tags_in_detail(const oci::RepositoryName& name, std::string_view after,
-                                                std::size_t limit);  // visible ones
+  Result<std::vector<TagDetail>> tag_details(const oci::RepositoryName& name, std::string_view after,
+                                             std::size_t limit);  // Visible tags only.
   Result<std::vector<TagDetail>> expired_tags(const oci::RepositoryName& name, std::string_view after,
                                               std::size_t limit);
-  // Manifests that collection removed and whose tombstones stand, the newest first.
+  // Returns manifests that garbage collection removed and that still have tombstones, newest first.
   Result<std::vector<oci::Digest>> swept_manifests(const oci::RepositoryName& name, std::size_t limit);
-  // What a manifest or tombstone refers to and a push of it would not find; empty: nothing.
-  Result<std::optional<oci::Digest>> lacking_of(const oci::RepositoryName& name, const oci::Digest& holder);
+  // Returns a reference of manifest or tombstone `parent` that would make a push of it fail, if there is one.
+  Result<std::optional<oci::Digest>> first_missing_reference(const oci::RepositoryName& name,
+                                                             const oci::Digest& parent);
 
-  // Sweep and reload.
-  // Looks at up to `scan` rows from the cursor; items are in the order of their kinds.
+  // Scans at most `scan` rows from the cursor for garbage. Items are ordered by kind.
   Result<SweepPage> sweep_candidates(const oci::RepositoryName& name, const SweepRules& rules, SweepCursor from,
                                      std::size_t scan);
-  // Whether `item` may go now: nothing holds it, it is old enough, and the repository's references are loaded. A tombstone
-  // needs only its age: after that it protects nothing, whatever it held.
+  // Returns true if `item` is unreferenced and old enough and the repository has no unloaded parents. A tombstone only
+  // needs to be old enough.
   Result<bool> sweepable(const oci::RepositoryName& name, const SweepItem& item, const SweepRules& rules);
   struct Unloaded {
     oci::RepositoryName repository;
     oci::Digest digest;
     std::string media_type;
   };
-  // Of one repository, or of all.
+  // Lists the unloaded parents in repository `of`, or in all repositories.
   Result<std::vector<Unloaded>> unloaded(std::size_t limit,
                                          const std::optional<oci::RepositoryName>& of = std::nullopt);
-  // A manifest of the repository that may refer to `d`, for its references are not loaded; `as_child`: as an index
-  // does.
-  Result<std::optional<oci::Digest>> unloaded_holder(const oci::RepositoryName& name, const oci::Digest& d,
+  // Returns an unloaded manifest in the repository, which might therefore reference `d`. If `as_child` is true, only
+  // indexes are considered.
+  Result<std::optional<oci::Digest>> unloaded_parent(const oci::RepositoryName& name, const oci::Digest& d,
                                                      bool as_child);
 
  private:
-  using Id = std::int64_t;  // of an interned name; 0: not known to the view
+  using Id = std::int64_t;  // Id of an interned name; 0 if the view does not contain the name.
   Result<Id> repo_id(const oci::RepositoryName& name);
   Result<Id> digest_id(const oci::Digest& d);
   Result<oci::Digest> digest_name(Id digest);
-  // The first column of the first row of a query with up to two ids; 0 without a row.
+  // Runs a query with up to two parameters and returns the first column of the first row, or 0 if there is none.
   Result<Id> lookup(std::string_view sql, Id a, Id b = 0);
-  Result<const Stored<TickRecord>*> slow_clock();  // of this snapshot; unavailable before the first start
+  Result<const Stored<TickRecord>*> gc_clock();  // Fails with ErrorCode::unavailable before bootstrap.
   Result<bool> is_aged(Revision mod, const SweepAge& wanted);
-  // Of a manifest that nothing holds: when its last tag or its push was, its newest parent went, and its subject.
-  struct Unheld {
+  // The revisions at which a manifest was last written or untagged, lost its newest parent, and lost its subject.
+  struct RetentionLoss {
     Revision own = 0;
     Revision parent = 0;
     Revision subject = 0;
     Revision since() const { return std::max({own, parent, subject}); }
   };
-  Result<Unheld> unheld(Id repo, Id digest);
-  Result<bool> held_by_id(Id repo, Id digest);
+  Result<RetentionLoss> retention_loss(Id repo, Id digest);
+  Result<bool> is_retained_by_id(Id repo, Id digest);
   Result<bool> sweepable_by_id(Id repo, SweepKind kind, Id digest, const SweepRules& rules);
-  Result<bool> stands_alone(Id repo, Id digest);  // a referrer without its subject
+  Result<bool> is_standalone_referrer(Id repo, Id digest);  // REQUIRES: the referrer's subject is absent.
   struct SweepRow {
     Id cursor = 0;
     Id digest = 0;
@@ -318,7 +332,7 @@ class Snapshot {
 
   std::unique_ptr<meta::sqlite::ReadTransaction> read_;
   DecodeCaches* decoded_;
-  std::optional<Stored<TickRecord>> tick_;  // once read
+  std::optional<Stored<TickRecord>> tick_;  // Cached on first use.
 };
 
 }  // namespace hansa::catalog

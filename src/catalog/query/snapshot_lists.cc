@@ -1,13 +1,13 @@
 #include <algorithm>
 
-#include "catalog/view/interning.h"
 #include "catalog/query/snapshot.h"
+#include "catalog/view/interning.h"
 
 namespace hansa::catalog {
 
 namespace {
 
-// One more than was asked for tells whether there is more.
+// Returns limit + 1. The extra row shows whether there is a next page.
 std::int64_t with_probe(std::size_t limit) {
   constexpr std::size_t most = 1'000'000'000;
   return static_cast<std::int64_t>(std::min(limit, most)) + 1;
@@ -62,7 +62,7 @@ Result<RepositoryPage> Snapshot::list_repositories(std::string_view after, std::
                                                    "ORDER BY name"));
   const std::string from(after);
   list.bind(1, std::string_view(from));
-  for (std::size_t looked = 1;; ++looked) {
+  for (std::size_t scanned = 1;; ++scanned) {
     HANSA_TRY(const bool row, list.step());
     if (!row) return page;
     HANSA_TRY(const oci::RepositoryName name, oci::RepositoryName::parse(list.column_text(0)));
@@ -71,8 +71,8 @@ Result<RepositoryPage> Snapshot::list_repositories(std::string_view after, std::
       if (page.more) return page;
       page.names.push_back(name.text());
     }
-    if (looked == max_repositories_looked_at) {
-      page.go_on_after = name.text();
+    if (scanned == max_repositories_scanned) {
+      page.resume_after = name.text();
       return page;
     }
   }
@@ -103,7 +103,8 @@ Result<ReferrerPage> Snapshot::list_referrers(const oci::RepositoryName& name, c
   HANSA_TRY(const Id repo, repo_id(name));
   HANSA_TRY(const Id digest, digest_id(subject));
   if (repo == 0 || digest == 0) return page;
-  const std::string from = after ? digest_blob(*after) : std::string(1, '\0');  // shorter, so smaller, than any digest
+  // A single zero byte sorts before every digest.
+  const std::string from = after ? digest_blob(*after) : std::string(1, '\0');
   HANSA_TRY(auto list, read_->connection().prepare("SELECT name, artifact_type FROM catalog_referrer "
                                                    "WHERE repo=?1 AND subject=?2 AND name>?3 ORDER BY name"));
   list.bind(1, repo).bind(2, digest).bind(3, as_bytes(from));
@@ -128,7 +129,7 @@ Result<ReferrerPage> Snapshot::list_referrers(const oci::RepositoryName& name, c
   return page;
 }
 
-Result<std::vector<oci::RepositoryName>> Snapshot::repositories_holding(const oci::Digest& d, std::size_t limit) {
+Result<std::vector<oci::RepositoryName>> Snapshot::repositories_with_blob(const oci::Digest& d, std::size_t limit) {
   std::vector<oci::RepositoryName> names;
   HANSA_TRY(const Id digest, digest_id(d));
   if (digest == 0) return names;
@@ -141,11 +142,11 @@ Result<std::vector<oci::RepositoryName>> Snapshot::repositories_holding(const oc
     HANSA_TRY(oci::RepositoryName name, oci::RepositoryName::parse(list.column_text(0)));
     names.push_back(std::move(name));
   }
-  // Then those where only a manifest holds it, one look-up per repository however many manifests do. Thousands may name
-  // it as a part that is no blob of theirs.
-  constexpr std::size_t looks_per_name = 8;
+  // Add repositories in which only a manifest references the blob, with one lookup per repository. The lookups are
+  // bounded because thousands of repositories may reference the digest without containing the blob.
+  constexpr std::size_t lookups_per_name = 8;
   Id last = 0;
-  for (std::size_t looks = 0; names.size() < limit && looks < limit * looks_per_name; ++looks) {
+  for (std::size_t lookups = 0; names.size() < limit && lookups < limit * lookups_per_name; ++lookups) {
     HANSA_TRY(auto next,
               read_->connection().prepare("SELECT r.repo, n.name FROM catalog_ref r CROSS JOIN catalog_repo n "
                                           "ON n.id=r.repo WHERE r.digest=?1 AND r.repo>?2 LIMIT 1"));
@@ -155,7 +156,7 @@ Result<std::vector<oci::RepositoryName>> Snapshot::repositories_holding(const oc
     last = next.column_int(0);
     HANSA_TRY(oci::RepositoryName name, oci::RepositoryName::parse(next.column_text(1)));
     HANSA_TRY(const auto state, blob(name, d));
-    if (state && state->held && !state->linked) names.push_back(std::move(name));
+    if (state && state->referenced && !state->linked) names.push_back(std::move(name));
   }
   return names;
 }

@@ -1,16 +1,16 @@
-// Members, and what the catalog names: what a member must hold.
-#include "catalog/view/interning.h"
-#include "catalog/records/member_records.h"
+// Queries about cluster members and the digests that they must store.
 #include "catalog/query/snapshot.h"
+#include "catalog/records/member_records.h"
+#include "catalog/view/interning.h"
 
 namespace hansa::catalog {
 
 namespace {
 
-constexpr std::size_t max_members = 1000;  // records read at a time
+constexpr std::size_t max_members = 1000;  // Maximum number of node records read.
 
-// The smallest create of manifests, mod of tombstones and links that name digest ?1; its own manifests count (bodies are
-// blobs). Foreign references name nothing.
+// Implements referenced_since() for digest ?1. A manifest references its own digest, because its body is stored as a
+// blob. Foreign references do not count.
 constexpr std::string_view since_query =
     "SELECT min(r) FROM ("
     "SELECT mod AS r FROM catalog_link WHERE digest=?1 AND gone=0 "
@@ -19,8 +19,8 @@ constexpr std::string_view since_query =
     "UNION ALL SELECT CASE WHEN h.manifest_create>0 THEN h.manifest_create ELSE h.grave_mod END FROM catalog_ref f "
     "CROSS JOIN catalog_holder h ON h.id=f.holder WHERE f.digest=?1 AND f.kind<3)";
 
-// The same among the first hundred of each kind: a common layer is named by every image.
-constexpr std::string_view since_about_query =
+// The same query over the first hundred rows of each kind. A common layer may be referenced by every image.
+constexpr std::string_view since_estimate_query =
     "SELECT min(r) FROM ("
     "SELECT * FROM (SELECT mod AS r FROM catalog_link WHERE digest=?1 AND gone=0 LIMIT 100) "
     "UNION ALL SELECT * FROM (SELECT CASE WHEN manifest_create>0 THEN manifest_create ELSE grave_mod END "
@@ -41,10 +41,10 @@ Result<std::vector<Member>> Snapshot::nodes() {
   return members;
 }
 
-Result<std::optional<Stored<ReplicationWatermark>>> Snapshot::holds(std::string_view id) {
-  HANSA_TRY(const auto found, read_->get(keys::holds(id)));
+Result<std::optional<Stored<ReplicationWatermark>>> Snapshot::watermark(std::string_view id) {
+  HANSA_TRY(const auto found, read_->get(keys::watermark(id)));
   if (found == nullptr) return std::optional<Stored<ReplicationWatermark>>();
-  auto record = decoded_->holds(found->value);
+  auto record = decoded_->watermark(found->value);
   if (!record) return std::move(record).error();
   return std::optional(Stored<ReplicationWatermark>{*std::move(record), found->create, found->mod});
 }
@@ -85,29 +85,30 @@ Result<std::optional<Stored<StatsRecord>>> Snapshot::stats(const oci::Repository
   return std::optional(Stored<StatsRecord>{std::move(record), found->create, found->mod});
 }
 
-Result<Revision> Snapshot::since_of(const oci::Digest& d) {
+Result<Revision> Snapshot::referenced_since(const oci::Digest& d) {
   HANSA_TRY(const Id digest, digest_id(d));
   if (digest == 0) return Revision{0};
   HANSA_TRY(const Id since, lookup(since_query, digest));
   return unsigned_of(since);
 }
 
-Result<Revision> Snapshot::since_about(const oci::Digest& d) {
+Result<Revision> Snapshot::referenced_since_estimate(const oci::Digest& d) {
   HANSA_TRY(const Id digest, digest_id(d));
   if (digest == 0) return Revision{0};
-  HANSA_TRY(const Id since, lookup(since_about_query, digest));
+  HANSA_TRY(const Id since, lookup(since_estimate_query, digest));
   return unsigned_of(since);
 }
 
-Result<bool> Snapshot::shown_anywhere(const oci::Digest& d) {
+Result<bool> Snapshot::is_visible(const oci::Digest& d) {
   HANSA_TRY(const Id digest, digest_id(d));
   if (digest == 0) return false;
-  HANSA_TRY(const Id shown, lookup("SELECT EXISTS(SELECT 1 FROM catalog_link WHERE digest=?1 AND gone=0) "
-                                   "OR EXISTS(SELECT 1 FROM catalog_holder WHERE digest=?1 AND manifest_create>0) "
-                                   "OR EXISTS(SELECT 1 FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
-                                   "WHERE r.digest=?1 AND r.kind<3 AND h.manifest_create>0)",
-                                   digest));
-  return shown != 0;
+  HANSA_TRY(const Id visible,
+            lookup("SELECT EXISTS(SELECT 1 FROM catalog_link WHERE digest=?1 AND gone=0) "
+                   "OR EXISTS(SELECT 1 FROM catalog_holder WHERE digest=?1 AND manifest_create>0) "
+                   "OR EXISTS(SELECT 1 FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+                   "WHERE r.digest=?1 AND r.kind<3 AND h.manifest_create>0)",
+                   digest));
+  return visible != 0;
 }
 
 Result<std::uint64_t> Snapshot::size_of(const oci::Digest& d) {
@@ -121,8 +122,8 @@ Result<std::uint64_t> Snapshot::size_of(const oci::Digest& d) {
   return unsigned_of(size);
 }
 
-Result<NamedPage> Snapshot::named(std::int64_t after, std::size_t limit) {
-  NamedPage page;
+Result<DigestPage> Snapshot::referenced_digests(std::int64_t after, std::size_t limit) {
+  DigestPage page;
   std::vector<std::pair<Id, oci::Digest>> rows;
   {
     HANSA_TRY(auto list,
@@ -137,7 +138,7 @@ Result<NamedPage> Snapshot::named(std::int64_t after, std::size_t limit) {
   }
   if (rows.size() == limit) page.next = rows.back().first;
   for (auto& [id, digest] : rows) {
-    HANSA_TRY(const Id since, lookup(since_about_query, id));
+    HANSA_TRY(const Id since, lookup(since_estimate_query, id));
     if (since != 0) page.digests.push_back(std::move(digest));
   }
   return page;

@@ -1,6 +1,6 @@
-// What retention looks at, and what the undo finds.
-#include "catalog/view/interning.h"
+// Queries for retention and restore.
 #include "catalog/query/snapshot.h"
+#include "catalog/view/interning.h"
 
 namespace hansa::catalog {
 
@@ -19,8 +19,8 @@ Result<std::optional<Stored<TagRecord>>> Snapshot::tag_at(std::string_view key) 
   return std::optional(Stored<TagRecord>{std::move(record), found->create, found->mod});
 }
 
-Result<std::vector<TagDetail>> Snapshot::tags_in_detail(const oci::RepositoryName& name, std::string_view after,
-                                                        std::size_t limit) {
+Result<std::vector<TagDetail>> Snapshot::tag_details(const oci::RepositoryName& name, std::string_view after,
+                                                     std::size_t limit) {
   std::vector<TagDetail> tags;
   HANSA_TRY(const NamePage page, list_tags(name, after, limit));
   for (const std::string& text : page.names) {
@@ -63,9 +63,10 @@ Result<std::vector<oci::Digest>> Snapshot::swept_manifests(const oci::Repository
   return swept;
 }
 
-Result<std::optional<oci::Digest>> Snapshot::lacking_of(const oci::RepositoryName& name, const oci::Digest& holder) {
+Result<std::optional<oci::Digest>> Snapshot::first_missing_reference(const oci::RepositoryName& name,
+                                                                     const oci::Digest& parent) {
   HANSA_TRY(const Id repo, repo_id(name));
-  HANSA_TRY(const Id digest, digest_id(holder));
+  HANSA_TRY(const Id digest, digest_id(parent));
   HANSA_TRY(auto list, read_->connection().prepare(
                            "SELECT d.name, r.kind FROM catalog_holder h CROSS JOIN catalog_ref r ON r.holder=h.id "
                            "CROSS JOIN catalog_digest d ON d.id=r.digest WHERE h.digest=?1 AND h.repo=?2"));
@@ -76,14 +77,14 @@ Result<std::optional<oci::Digest>> Snapshot::lacking_of(const oci::RepositoryNam
     HANSA_TRY(oci::Digest reference, digest_from_blob(list.column_blob(0)));
     const auto kind = static_cast<ReferenceKind>(list.column_int(1));
     if (kind == ReferenceKind::foreign) continue;
-    bool there = false;
+    bool present = false;
     if (kind == ReferenceKind::child) {
       HANSA_TRY(const auto child, manifest(name, reference));
-      there = child.has_value();
+      present = child.has_value();
     } else {
-      HANSA_TRY(there, satisfies_push(name, reference));
+      HANSA_TRY(present, satisfies_push(name, reference));
     }
-    if (!there) return std::optional(std::move(reference));
+    if (!present) return std::optional(std::move(reference));
   }
 }
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 
-#include "catalog/view/interning.h"
 #include "catalog/query/snapshot.h"
+#include "catalog/view/interning.h"
 
 namespace hansa::catalog {
 
@@ -35,12 +35,12 @@ Result<bool> Snapshot::sweepable(const oci::RepositoryName& name, const SweepIte
 
 Result<bool> Snapshot::sweepable_by_id(Id repo, SweepKind kind, Id digest, const SweepRules& rules) {
   if (kind == SweepKind::link) {
-    // References of tombstones count, and a `gone` mark goes only after the tombstones that it outranks.
+    // References from tombstones count too, so a `gone` link outlives the tombstones that it overrides.
     HANSA_TRY(const Id mod, lookup("SELECT mod FROM catalog_link WHERE digest=?1 AND repo=?2", digest, repo));
     if (mod == 0) return false;
-    HANSA_TRY(const Id held,
+    HANSA_TRY(const Id referenced,
               lookup("SELECT holder FROM catalog_ref WHERE digest=?1 AND repo=?2 LIMIT 1", digest, repo));
-    if (held != 0) return false;
+    if (referenced != 0) return false;
     return is_aged(unsigned_of(mod), rules.age);
   }
   if (kind == SweepKind::tombstone) {
@@ -53,16 +53,16 @@ Result<bool> Snapshot::sweepable_by_id(Id repo, SweepKind kind, Id digest, const
   if (exists == 0) return false;
   HANSA_TRY(const Id subject, lookup("SELECT subject FROM catalog_holder WHERE digest=?1 AND repo=?2", digest, repo));
   if (subject == 0 ? !rules.manifests : rules.referrers == SweepReferrers::none) return false;
-  HANSA_TRY(const bool held, held_by_id(repo, digest));
-  if (held) return false;
-  HANSA_TRY(const Unheld unheld_by, unheld(repo, digest));
-  HANSA_TRY(const bool aged, is_aged(unheld_by.since(), rules.manifest_age));
+  HANSA_TRY(const bool retained, is_retained_by_id(repo, digest));
+  if (retained) return false;
+  HANSA_TRY(const RetentionLoss loss, retention_loss(repo, digest));
+  HANSA_TRY(const bool aged, is_aged(loss.since(), rules.manifest_age));
   if (!aged || subject == 0 || rules.referrers == SweepReferrers::all) return aged;
-  HANSA_TRY(const bool alone, stands_alone(repo, digest));
+  HANSA_TRY(const bool alone, is_standalone_referrer(repo, digest));
   return !alone;
 }
 
-Result<bool> Snapshot::stands_alone(Id repo, Id digest) {
+Result<bool> Snapshot::is_standalone_referrer(Id repo, Id digest) {
   HANSA_TRY(auto find, read_->connection().prepare("SELECT name FROM catalog_repo WHERE id=?1"));
   find.bind(1, repo);
   HANSA_TRY(const bool found, find.step());
@@ -75,13 +75,13 @@ Result<bool> Snapshot::stands_alone(Id repo, Id digest) {
   return !deleted;
 }
 
-// By a client, or collected after whoever pushed the referrer had pushed it: another who may only push could else let
-// an untagged copy of the subject be collected, and the referrer with it.
+// Garbage collection of the subject counts only if the same user pushed both. Otherwise a user with only push rights
+// could push an untagged copy of the subject and have another user's referrer collected with it.
 Result<bool> Snapshot::subject_deleted_since(const oci::RepositoryName& name, const Stored<ManifestRecord>& referrer) {
   if (!referrer.record.subject) return false;
   HANSA_TRY(const auto gone, tombstone(name, *referrer.record.subject));
-  if (!gone || (gone->record.swept && gone->record.was.pushed_by != referrer.record.pushed_by)) return false;
-  return gone->record.buried_at(gone->mod) > referrer.record.pushed_at(referrer.mod);
+  if (!gone || (gone->record.swept && gone->record.manifest.pushed_by != referrer.record.pushed_by)) return false;
+  return gone->record.deleted_at(gone->mod) > referrer.record.pushed_at(referrer.mod);
 }
 
 Result<SweepPage> Snapshot::sweep_candidates(const oci::RepositoryName& name, const SweepRules& rules, SweepCursor from,
@@ -89,8 +89,8 @@ Result<SweepPage> Snapshot::sweep_candidates(const oci::RepositoryName& name, co
   SweepPage page;
   HANSA_TRY(const auto state, repository_state(name));
   if (!state) return page;
-  // A tombstone goes by its age alone, also where a body is lost for good: once its manifest was deleted and that tombstone
-  // has gone, the repository is swept again.
+  // Tombstones are swept by age alone, even while parents are unloaded. If a manifest body is permanently lost,
+  // sweeping therefore resumes once the manifest has been deleted and its tombstone has expired.
   const bool only_tombstones = state->unloaded > 0;
   if (only_tombstones && from.kind != SweepKind::tombstone) {
     if (from.kind > SweepKind::tombstone) return page;
@@ -107,7 +107,7 @@ Result<SweepPage> Snapshot::sweep_candidates(const oci::RepositoryName& name, co
     } else {
       HANSA_TRY(seen, scan_rows(repo, from, budget, rules, page));
     }
-    if (seen < budget) {  // this kind is done
+    if (seen < budget) {  // No more rows of this kind.
       if (from.kind == SweepKind::expired || only_tombstones) return page;
       from = SweepCursor{next_kind(from.kind), {}, 0};
     }
@@ -168,8 +168,8 @@ Result<std::size_t> Snapshot::scan_rows(Id repo, SweepCursor& from, std::size_t 
   HANSA_TRY(const auto rows, sweep_rows(repo, from, limit));
   for (const SweepRow& row : rows) {
     from.after_id = row.cursor;
-    HANSA_TRY(const bool may_go, sweepable_by_id(repo, from.kind, row.digest, rules));
-    if (!may_go) continue;
+    HANSA_TRY(const bool eligible, sweepable_by_id(repo, from.kind, row.digest, rules));
+    if (!eligible) continue;
     HANSA_TRY(const oci::Digest digest, digest_name(row.digest));
     page.items.push_back({from.kind, digest, {}});
   }
@@ -197,13 +197,13 @@ Result<std::vector<Snapshot::Unloaded>> Snapshot::unloaded(std::size_t limit,
   }
 }
 
-Result<std::optional<oci::Digest>> Snapshot::unloaded_holder(const oci::RepositoryName& name, const oci::Digest& d,
+Result<std::optional<oci::Digest>> Snapshot::unloaded_parent(const oci::RepositoryName& name, const oci::Digest& d,
                                                              bool as_child) {
   HANSA_TRY(const auto state, repository_state(name));
   if (!state || state->unloaded == 0) return std::optional<oci::Digest>();
   HANSA_TRY(const Id repo, repo_id(name));
   HANSA_TRY(const Id digest, digest_id(d));
-  // Few are unloaded, as a rule: those are looked through, not the repository. None refers to itself.
+  // Unloaded parents are usually few, so scan them instead of the repository. A manifest cannot reference itself.
   HANSA_TRY(auto find,
             read_->connection().prepare(
                 "SELECT d.name FROM catalog_holder h INDEXED BY catalog_holder_unloaded CROSS JOIN catalog_digest d "
@@ -212,8 +212,8 @@ Result<std::optional<oci::Digest>> Snapshot::unloaded_holder(const oci::Reposito
   find.bind(1, repo).bind(2, digest).bind(3, std::int64_t{as_child});
   HANSA_TRY(const bool found, find.step());
   if (!found) return std::optional<oci::Digest>();
-  HANSA_TRY(oci::Digest holder, digest_from_blob(find.column_blob(0)));
-  return std::optional(std::move(holder));
+  HANSA_TRY(oci::Digest parent, digest_from_blob(find.column_blob(0)));
+  return std::optional(std::move(parent));
 }
 
 }  // namespace hansa::catalog

@@ -1,4 +1,4 @@
-// What exists, who holds what, and the lists.
+// Tests of tag visibility, blob presence, lists and sweep candidates.
 #include "catalog/query/snapshot.h"
 
 #include <gtest/gtest.h>
@@ -10,9 +10,9 @@
 namespace hansa::catalog {
 namespace {
 
-using testing::Fixture;
 using testing::blob;
 using testing::digest;
+using testing::Fixture;
 using testing::image;
 using testing::index;
 using testing::name;
@@ -21,7 +21,7 @@ using testing::tag;
 
 const auto app = [] { return name("app"); };
 
-// Puts a record past the planners, for states that take many commits.
+// Writes a tag record directly, bypassing the planners.
 Planner raw_tag(const std::string& text, const std::string& id) {
   return [text, id](const Planning& p) -> Result<Plan> {
     TagRecord record;
@@ -31,7 +31,7 @@ Planner raw_tag(const std::string& text, const std::string& id) {
   };
 }
 
-TEST(Visibility, ATagShowsItsManifest) {
+TEST(Visibility, TagResolvesToItsManifest) {
   Fixture fixture;
   fixture.link("app", "layer");
   fixture.put("app", "m", image({"layer"}), {"v1", "v2"});
@@ -47,7 +47,7 @@ TEST(Visibility, ATagShowsItsManifest) {
   EXPECT_EQ(view.tags_of(app(), digest("m"), 10).value(), (std::vector{tag("v1"), tag("v2")}));
 }
 
-// Tags beyond what one delete may touch vanish with the manifest and do not come back with it (H13).
+// Tags that do not fit in the delete commit disappear with the manifest and do not reappear with it (H13).
 TEST(Visibility, LeftOverTagsStayInvisibleWhenTheDigestIsPushedAgain) {
   Fixture fixture;
   fixture.put("app", "m", image({}), {"first"});
@@ -55,37 +55,37 @@ TEST(Visibility, LeftOverTagsStayInvisibleWhenTheDigestIsPushedAgain) {
   EXPECT_EQ(fixture.now().list_tags(app(), "", 1000)->names.size(), 151u);
   fixture.must(fixture.deleting_manifest("app", "m"));
   EXPECT_TRUE(fixture.now().list_tags(app(), "", 1000)->names.empty());
-  EXPECT_EQ(fixture.now().repository_state(app()).value()->tags, 51u);  // records that are left
+  EXPECT_EQ(fixture.now().repository_state(app()).value()->tags, 51u);  // Leftover records.
   fixture.put("app", "m", image({}), {"again"});
   EXPECT_EQ(fixture.now().list_tags(app(), "", 1000)->names, std::vector<std::string>{"again"});
   EXPECT_FALSE(fixture.now().tag(app(), tag("t1149")).value());
-  EXPECT_EQ(fixture.sweep("app"), 51u);  // at once: they show nothing
+  EXPECT_EQ(fixture.sweep("app"), 51u);  // Invisible tags have no grace period.
   EXPECT_EQ(fixture.now().repository_state(app()).value()->tags, 1u);
 }
 
-TEST(Presence, ALinkOrAManifestGivesItATombstoneDoesNot) {
+TEST(Presence, LinksAndManifestsMakeBlobPresentButTombstonesDoNot) {
   Fixture fixture;
   fixture.link("app", "layer");
   auto with_type = image({});
   with_type->blobs.push_back({"application/special", digest("layer"), 5});
   EXPECT_EQ(fixture.now().blob(app(), digest("layer")).value()->media_type, oci::media_type::octet_stream);
   fixture.put("app", "m", with_type);
-  auto held = fixture.now().blob(app(), digest("layer")).value();
-  ASSERT_TRUE(held);
-  EXPECT_TRUE(held->linked && held->held && !held->manifest);
-  EXPECT_EQ(held->media_type, "application/special");
+  auto referenced = fixture.now().blob(app(), digest("layer")).value();
+  ASSERT_TRUE(referenced);
+  EXPECT_TRUE(referenced->linked && referenced->referenced && !referenced->manifest);
+  EXPECT_EQ(referenced->media_type, "application/special");
   EXPECT_TRUE(fixture.now().blob(app(), digest("m")).value()->manifest);
   fixture.must(fixture.deleting_manifest("app", "m"));
   EXPECT_TRUE(fixture.now().tombstone(app(), digest("m")).value());
   EXPECT_FALSE(fixture.now().blob(app(), digest("m")).value());
-  EXPECT_TRUE(fixture.now().blob(app(), digest("layer")).value());  // its link
+  EXPECT_TRUE(fixture.now().blob(app(), digest("layer")).value());  // Still linked.
   fixture.must(fixture.deleting_blob("app", "layer"));
   EXPECT_FALSE(fixture.now().blob(app(), digest("layer")).value());
-  EXPECT_TRUE(fixture.now().named_anywhere(digest("layer")).value());  // the tombstone protects the bytes
+  EXPECT_TRUE(fixture.now().is_referenced(digest("layer")).value());  // The tombstone protects the file.
 }
 
-// A deleted blob satisfies no push, although an older tombstone still names it (H14).
-TEST(Presence, AGoneMarkOutranksOlderTombstones) {
+// A push cannot reference a deleted blob, even if an older tombstone does (H14).
+TEST(Presence, BlobDeleteOverridesOlderTombstones) {
   Fixture fixture;
   fixture.link("app", "layer");
   fixture.put("app", "m", image({"layer"}));
@@ -98,38 +98,38 @@ TEST(Presence, AGoneMarkOutranksOlderTombstones) {
   fixture.put("app", "m", image({"layer"}));
 }
 
-TEST(Presence, ATombstoneSatisfiesForBlobsAndNeverForAChild) {
+TEST(Presence, TombstoneDoesNotSatisfyIndexChild) {
   Fixture fixture;
   fixture.put("app", "child", image({}));
   fixture.must(fixture.deleting_manifest("app", "child"));
   EXPECT_EQ(fixture.refusal(fixture.putting("app", "idx", index({"child"}))), ErrorCode::missing_reference);
 }
 
-TEST(Presence, BytesAreNamedByLinksManifestsAndTombstonesOfAnyRepository) {
+TEST(Presence, LinksManifestsAndTombstonesInAnyRepositoryReferenceDigest) {
   Fixture fixture;
-  EXPECT_FALSE(fixture.now().named_anywhere(digest("x")).value());
+  EXPECT_FALSE(fixture.now().is_referenced(digest("x")).value());
   fixture.link("b", "x");
-  EXPECT_TRUE(fixture.now().named_anywhere(digest("x")).value());
+  EXPECT_TRUE(fixture.now().is_referenced(digest("x")).value());
   fixture.must(fixture.deleting_blob("b", "x"));
-  EXPECT_FALSE(fixture.now().named_anywhere(digest("x")).value());
+  EXPECT_FALSE(fixture.now().is_referenced(digest("x")).value());
   fixture.put("a", "m", image({}));
-  EXPECT_TRUE(fixture.now().named_anywhere(digest("m")).value());
+  EXPECT_TRUE(fixture.now().is_referenced(digest("m")).value());
   fixture.must(fixture.deleting_manifest("a", "m"));
-  EXPECT_TRUE(fixture.now().named_anywhere(digest("m")).value());
+  EXPECT_TRUE(fixture.now().is_referenced(digest("m")).value());
   fixture.tick(10);
   EXPECT_EQ(fixture.sweep("a"), 1u);
-  EXPECT_FALSE(fixture.now().named_anywhere(digest("m")).value());
+  EXPECT_FALSE(fixture.now().is_referenced(digest("m")).value());
 }
 
-TEST(Presence, MountsFindWhereABlobIs) {
+TEST(Presence, FindsRepositoriesThatContainBlob) {
   Fixture fixture;
   for (const char* repository : {"c", "a", "b"}) fixture.link(repository, "x");
   fixture.must(fixture.deleting_blob("b", "x"));
-  auto names = fixture.now().repositories_holding(digest("x"), 64).value();
+  auto names = fixture.now().repositories_with_blob(digest("x"), 64).value();
   std::ranges::sort(names);
   EXPECT_EQ(names, (std::vector{name("a"), name("c")}));
-  EXPECT_EQ(fixture.now().repositories_holding(digest("x"), 1)->size(), 1u);
-  EXPECT_TRUE(fixture.now().repositories_holding(digest("y"), 64)->empty());
+  EXPECT_EQ(fixture.now().repositories_with_blob(digest("x"), 1)->size(), 1u);
+  EXPECT_TRUE(fixture.now().repositories_with_blob(digest("y"), 64)->empty());
 }
 
 TEST(Lists, TagsArePagedInByteOrderFromAnywhere) {
@@ -139,7 +139,7 @@ TEST(Lists, TagsArePagedInByteOrderFromAnywhere) {
   const auto all = view.list_tags(app(), "", 10).value();
   EXPECT_EQ(all.names, (std::vector<std::string>{"B", "_", "a", "a.1", "b"}));
   EXPECT_FALSE(all.more);
-  const auto page = view.list_tags(app(), "A", 2).value();  // A is no tag
+  const auto page = view.list_tags(app(), "A", 2).value();  // Tag "A" does not exist.
   EXPECT_EQ(page.names, (std::vector<std::string>{"B", "_"}));
   EXPECT_TRUE(page.more);
   EXPECT_EQ(view.list_tags(app(), "_", 2)->names, (std::vector<std::string>{"a", "a.1"}));
@@ -150,7 +150,7 @@ TEST(Lists, TagsArePagedInByteOrderFromAnywhere) {
   EXPECT_TRUE(view.list_tags(name("none"), "", 10)->names.empty());
 }
 
-TEST(Lists, RepositoriesShowOnlyWhatIsReadableAndNotEmpty) {
+TEST(Lists, ListsOnlyReadableNonEmptyRepositories) {
   Fixture fixture;
   for (const char* repository : {"b", "a", "c", "d"}) fixture.link(repository, "x");
   fixture.must(fixture.deleting_blob("c", "x"));
@@ -167,7 +167,7 @@ TEST(Lists, RepositoriesShowOnlyWhatIsReadableAndNotEmpty) {
   EXPECT_EQ(view.totals()->repositories, 3u);
 }
 
-// Puts 5,000 repositories, r0000 to r4999, past the planners.
+// Creates repositories r0000 to r4999 directly, bypassing the planners.
 void put_many_repositories(Fixture& fixture) {
   for (int first = 0; first < 5000; first += 100) {
     fixture.must([first](const Planning& p) -> Result<Plan> {
@@ -184,23 +184,23 @@ void put_many_repositories(Fixture& fixture) {
   }
 }
 
-TEST(Lists, ASnapshotLooksAtSoManyRepositoriesAndSaysWhereToGoOn) {
+TEST(Lists, RepositoryScanIsBoundedAndResumable) {
   Fixture fixture;
   put_many_repositories(fixture);
-  std::size_t looked = 0;
+  std::size_t scanned = 0;
   const auto readable = [&](const oci::RepositoryName& n) {
-    ++looked;
+    ++scanned;
     return n.text() == "r4999";
   };
   std::size_t snapshots = 0;
   RepositoryPage page;
   do {
-    looked = 0;
-    page = fixture.now().list_repositories(page.go_on_after, 1, readable).value();
-    EXPECT_LE(looked, max_repositories_looked_at);
+    scanned = 0;
+    page = fixture.now().list_repositories(page.resume_after, 1, readable).value();
+    EXPECT_LE(scanned, max_repositories_scanned);
     EXPECT_FALSE(page.more);
     ++snapshots;
-  } while (!page.go_on_after.empty() && snapshots < 100);
+  } while (!page.resume_after.empty() && snapshots < 100);
   EXPECT_EQ(snapshots, 5u);
   EXPECT_EQ(page.names, std::vector<std::string>{"r4999"});
 }
@@ -210,7 +210,7 @@ TEST(Lists, ReferrersArePagedInDigestOrderAndFilteredByType) {
   for (const char* id : {"s1", "s2", "s3", "s4", "s5"}) {
     auto manifest = referrer("subject", id[1] % 2 == 0 ? "even" : "odd");
     manifest->annotations["id"] = id;
-    fixture.put("app", id, manifest);  // the subject need not exist
+    fixture.put("app", id, manifest);  // The subject need not exist.
   }
   fixture.put("app", "unrelated", referrer("else", "odd"));
   auto view = fixture.now();
@@ -244,7 +244,7 @@ TEST(Lists, ADeletedReferrerIsNotListed) {
 
 // ---- sweeps -----------------------------------------------------------------------------------------------------
 
-TEST(Sweep, TakesOnlyWhatNothingHoldsAndOnlyWhenOld) {
+TEST(Sweep, RemovesOnlyOldUnreferencedRecords) {
   Fixture fixture;
   for (const char* content : {"layer", "stray"}) fixture.link("app", content);
   fixture.put("app", "tagged", image({"layer"}), {"latest"});
@@ -262,7 +262,7 @@ TEST(Sweep, TakesOnlyWhatNothingHoldsAndOnlyWhenOld) {
   SweepRules keep_manifests;
   keep_manifests.manifests = false;
   EXPECT_EQ(fixture.candidates("app", 1000, keep_manifests).size(), 1u);
-  EXPECT_EQ(fixture.candidates("app", 1).size(), 2u);  // however small the pages
+  EXPECT_EQ(fixture.candidates("app", 1).size(), 2u);  // The page size does not affect the result.
   EXPECT_EQ(fixture.sweep("app"), 2u);
   EXPECT_FALSE(fixture.now().manifest(app(), digest("untagged")).value());
   EXPECT_TRUE(fixture.now().tombstone(app(), digest("untagged")).value());
@@ -295,18 +295,18 @@ TEST(Sweep, AgesStartWhenTheLastTagParentOrSubjectGoes) {
   fixture.tick(9);
   EXPECT_TRUE(fixture.candidates("app").empty());
   fixture.tick(1);
-  EXPECT_EQ(fixture.sweep("app"), 3u);  // moved, child, tombstone of idx
+  EXPECT_EQ(fixture.sweep("app"), 3u);  // "moved", "child" and the tombstone of "idx".
   EXPECT_TRUE(fixture.now().manifest(app(), digest("signature")).value());
-  EXPECT_EQ(fixture.now().manifest_age(app(), digest("signature")).value(), 0u);  // its subject has just gone
+  EXPECT_EQ(fixture.now().manifest_age(app(), digest("signature")).value(), 0u);  // Its subject was just swept.
   fixture.tick(10);
-  EXPECT_EQ(fixture.sweep("app"), 3u);  // the signature, the tombstones of moved and child
+  EXPECT_EQ(fixture.sweep("app"), 3u);  // The signature and the tombstones of "moved" and "child".
   fixture.tick(10);
-  EXPECT_EQ(fixture.sweep("app"), 1u);  // the tombstone of the signature
+  EXPECT_EQ(fixture.sweep("app"), 1u);  // The tombstone of the signature.
   EXPECT_TRUE(fixture.now().manifest(app(), digest("next")).value());
 }
 
-// Signatures may have a repository of their own.
-TEST(Sweep, AReferrerWhoseSubjectWasNeverThereStays) {
+// Signatures may be stored in a separate repository.
+TEST(Sweep, KeepsReferrerWhoseSubjectNeverExisted) {
   Fixture fixture;
   fixture.put("app", "signature", referrer("image of another repository", "sig"));
   fixture.put("app", "tagged once", referrer("image of another repository", "other"), {"t"});
@@ -315,12 +315,12 @@ TEST(Sweep, AReferrerWhoseSubjectWasNeverThereStays) {
   const auto items = fixture.candidates("app");
   ASSERT_EQ(items.size(), 1u);
   EXPECT_EQ(items[0].digest, digest("tagged once"));
-  SweepRules as_policies_say;
-  as_policies_say.referrers = SweepReferrers::all;
-  EXPECT_EQ(fixture.candidates("app", 1000, as_policies_say).size(), 2u);
+  SweepRules all_referrers;
+  all_referrers.referrers = SweepReferrers::all;
+  EXPECT_EQ(fixture.candidates("app", 1000, all_referrers).size(), 2u);
 }
 
-TEST(Sweep, AReferrerThatCameBeforeItsSubjectGoesAfterIt) {
+TEST(Sweep, CollectsEarlyReferrerAfterSubjectIsDeleted) {
   Fixture fixture;
   fixture.put("app", "signature", referrer("m", "sig"));
   fixture.put("app", "m", image({}), {"latest"});
@@ -328,30 +328,30 @@ TEST(Sweep, AReferrerThatCameBeforeItsSubjectGoesAfterIt) {
   EXPECT_TRUE(fixture.candidates("app").empty());
   fixture.must(fixture.deleting_manifest("app", "m"));
   fixture.tick(10);
-  EXPECT_EQ(fixture.sweep("app"), 2u);  // with the tombstone of m
+  EXPECT_EQ(fixture.sweep("app"), 2u);  // The signature and the tombstone of "m".
   EXPECT_FALSE(fixture.now().manifest(app(), digest("signature")).value());
 }
 
 // Clients that copy an image with its referrers push those first.
-TEST(Sweep, WhatWasPushedBeforeItsSubjectByTheSameUserIsCollectedAfterIt) {
+TEST(Sweep, CollectsEarlyReferrerAfterSameUsersSubjectIsCollected) {
   Fixture fixture;
   fixture.put("app", "signature", referrer("m", "sig"));
   fixture.put("app", "m", image({}));
   fixture.tick(10);
   EXPECT_EQ(fixture.sweep("app"), 1u);
   fixture.tick(10);
-  EXPECT_EQ(fixture.sweep("app"), 2u);  // with the tombstone of m
+  EXPECT_EQ(fixture.sweep("app"), 2u);  // The signature and the tombstone of "m".
   EXPECT_FALSE(fixture.now().manifest(app(), digest("signature")).value());
 }
 
-// Else who may only push could have others' signatures removed.
-TEST(Sweep, TheCollectionOfAnothersCopyOfTheSubjectTakesNoReferrer) {
+// Otherwise a user with only push rights could have other users' signatures removed.
+TEST(Sweep, KeepsReferrerWhenOtherUsersSubjectIsCollected) {
   Fixture fixture;
   fixture.put("app", "signature", referrer("m", "sig"));
   ManifestPut copy = fixture.push("app", "m", image({}));
   copy.user = "another";
   fixture.must([copy](const Planning& p) { return plan_put_manifest(p, copy); });
-  fixture.put("app", "signature", referrer("m", "sig"));  // again, now that there is one
+  fixture.put("app", "signature", referrer("m", "sig"));  // Pushed again while the subject exists.
   fixture.tick(10);
   EXPECT_EQ(fixture.sweep("app"), 1u);
   EXPECT_FALSE(fixture.now().manifest(app(), digest("m")).value());
@@ -370,28 +370,28 @@ TEST(Sweep, ARenewalDoesNotForgetThatTheSubjectWasDeleted) {
   fixture.tick(5);
   fixture.must([](const Planning& p) { return plan_renew_manifest(p, app(), digest("signature")); });
   fixture.tick(5);
-  EXPECT_EQ(fixture.sweep("app"), 1u);  // the tombstone of m
+  EXPECT_EQ(fixture.sweep("app"), 1u);  // The tombstone of "m".
   fixture.tick(5);
   EXPECT_EQ(fixture.sweep("app"), 1u);
   EXPECT_FALSE(fixture.now().manifest(app(), digest("signature")).value());
 }
 
-TEST(Sweep, ALinkOutlivesTheTombstoneThatNamesIt) {
+TEST(Sweep, LinkOutlivesTombstoneThatReferencesIt) {
   Fixture fixture;
   fixture.link("app", "layer");
   fixture.put("app", "m", image({"layer"}));
   fixture.tick(10);
-  EXPECT_EQ(fixture.sweep("app"), 1u);  // m, untagged
+  EXPECT_EQ(fixture.sweep("app"), 1u);  // The untagged manifest.
   fixture.tick(9);
   EXPECT_TRUE(fixture.candidates("app").empty());
   fixture.tick(1);
-  EXPECT_EQ(fixture.sweep("app"), 1u);  // the tombstone; the link was held in that page's snapshot
-  EXPECT_EQ(fixture.sweep("app"), 1u);  // the link
-  EXPECT_FALSE(fixture.now().named_anywhere(digest("layer")).value());
+  EXPECT_EQ(fixture.sweep("app"), 1u);  // The tombstone, which still referenced the link during this scan.
+  EXPECT_EQ(fixture.sweep("app"), 1u);  // The link.
+  EXPECT_FALSE(fixture.now().is_referenced(digest("layer")).value());
   EXPECT_EQ(fixture.now().repository_state(app()).value()->tombstones, 0u);
 }
 
-TEST(Sweep, AGoneMarkStaysUntilTheTombstonesThatItOutranksAreGone) {
+TEST(Sweep, GoneLinkOutlivesTombstonesThatItOverrides) {
   Fixture fixture;
   fixture.link("app", "layer");
   fixture.put("app", "m", image({"layer"}));
@@ -406,7 +406,7 @@ TEST(Sweep, AGoneMarkStaysUntilTheTombstonesThatItOutranksAreGone) {
   EXPECT_FALSE(fixture.now().link(app(), digest("layer")).value());
 }
 
-TEST(Sweep, WhatIsHeldAgainSinceTheSearchStays) {
+TEST(Sweep, KeepsCandidateThatIsReferencedAgainAfterScan) {
   Fixture fixture;
   fixture.link("app", "stray");
   fixture.put("app", "m", image({}));

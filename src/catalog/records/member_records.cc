@@ -6,12 +6,17 @@
 
 namespace hansa::catalog {
 
-using namespace json;
+using json::begin;
+using json::decoded;
+using json::digest_of;
+using json::Fields;
+using json::Json;
+using json::text_of;
 
 namespace {
 
-// The form before members: a list, the client's address first.
-void fill_addresses(const Json& json, NodeAddresses& out) {
+// Versions without cluster membership stored an array with the client address first.
+void read_addresses(const Json& json, NodeAddresses& out) {
   if (json.is_array()) {
     if (!json.empty()) out.client = json.at(0).get<std::string>();
     if (json.size() > 1) out.peer = json.at(1).get<std::string>();
@@ -43,13 +48,46 @@ PullCounts counts_of(const Json& json) {
 
 }  // namespace
 
+std::string_view to_string(NodeRole role) {
+  return role == NodeRole::store ? "store" : "unknown";
+}
+
+std::string_view to_string(NodeState state) {
+  switch (state) {
+    case NodeState::active: return "active";
+    case NodeState::draining: return "draining";
+    case NodeState::gone: return "gone";
+    case NodeState::unknown: break;
+  }
+  return "unknown";
+}
+
+NodeRole parse_node_role(std::string_view text) {
+  return text == to_string(NodeRole::store) ? NodeRole::store : NodeRole::unknown;
+}
+
+NodeState parse_node_state(std::string_view text) {
+  for (const NodeState state : {NodeState::active, NodeState::draining, NodeState::gone}) {
+    if (text == to_string(state)) return state;
+  }
+  return NodeState::unknown;
+}
+
+std::string NodeRecord::role_name() const {
+  return role == NodeRole::unknown ? unknown_role : std::string(to_string(role));
+}
+
+std::string NodeRecord::state_name() const {
+  return state == NodeState::unknown ? unknown_state : std::string(to_string(state));
+}
+
 std::string encode(const NodeRecord& record) {
   Json json = begin(record);
   json["disk"] = record.disk;
   json["boot"] = record.boot;
   json["addresses"] = {{"client", record.addresses.client}, {"peer", record.addresses.peer}};
-  json["role"] = record.role;
-  json["state"] = record.state;
+  json["role"] = record.role_name();
+  json["state"] = record.state_name();
   json["version"] = record.version;
   if (record.drained) json["drained"] = true;
   if (!record.settings.empty()) json["settings"] = record.settings;
@@ -60,11 +98,18 @@ Result<NodeRecord> decode_node(std::string_view value) {
   return decoded<NodeRecord>("node", value, [](Fields& fields, NodeRecord& record) -> Result<void> {
     fields.take("disk", record.disk);
     fields.take("boot", record.boot);
-    fill_addresses(fields.take_json("addresses"), record.addresses);
-    fields.take("role", record.role);
-    fields.take("state", record.state);
+    read_addresses(fields.take_json("addresses"), record.addresses);
+    std::string role = record.role_name();
+    fields.take("role", role);
+    record.role = parse_node_role(role);
+    if (record.role == NodeRole::unknown) record.unknown_role = std::move(role);
+    std::string state = record.state_name();
+    fields.take("state", state);
+    record.state = parse_node_state(state);
+    if (record.state == NodeState::unknown) record.unknown_state = std::move(state);
     fields.take("drained", record.drained);
-    record.drained = record.drained && record.state == "gone";  // an older version keeps what it does not know
+    // An older version preserves "drained" as an unknown field even when it reactivates the node.
+    record.drained = record.drained && record.state == NodeState::gone;
     fields.take("version", record.version);
     fields.take("settings", record.settings);
     return {};
@@ -89,7 +134,7 @@ std::string encode(const AliveRecord& record) {
 }
 
 Result<AliveRecord> decode_alive(std::string_view value) {
-  return decoded<AliveRecord>("sign of life", value, [](Fields& fields, AliveRecord& record) -> Result<void> {
+  return decoded<AliveRecord>("liveness lease", value, [](Fields& fields, AliveRecord& record) -> Result<void> {
     fields.take("boot", record.boot);
     fields.take("requests", record.requests);
     fields.take("uploads", record.uploads);
@@ -115,27 +160,28 @@ std::string encode(const ReplicationWatermark& record) {
   Json at = Json::array();
   for (const auto& [layout, revision] : record.at) at.push_back(Json::array({layout, revision}));
   json["at"] = std::move(at);
-  if (record.but.empty()) return text_of(json);
-  Json but = Json::array();
-  for (const oci::Digest& digest : record.but) but.push_back(digest.text());
-  json["but"] = std::move(but);
+  if (record.exceptions.empty()) return text_of(json);
+  Json exceptions = Json::array();
+  for (const oci::Digest& digest : record.exceptions) exceptions.push_back(digest.text());
+  json["but"] = std::move(exceptions);
   return text_of(json);
 }
 
-Result<ReplicationWatermark> decode_holds(std::string_view value) {
-  return decoded<ReplicationWatermark>("mark of a disk", value, [](Fields& fields, ReplicationWatermark& record) -> Result<void> {
-    fields.take("disk", record.disk);
-    fields.take("number", record.number);
-    for (const Json& entry : fields.take_json("at")) {
-      record.at[entry.at(0).get<std::uint64_t>()] = entry.at(1).get<Revision>();
-    }
-    for (const Json& entry : fields.take_json("but")) {
-      HANSA_TRY(oci::Digest digest, digest_of(entry));
-      record.but.push_back(std::move(digest));
-    }
-    std::ranges::sort(record.but);
-    return {};
-  });
+Result<ReplicationWatermark> decode_watermark(std::string_view value) {
+  return decoded<ReplicationWatermark>("replication watermark", value,
+                                       [](Fields& fields, ReplicationWatermark& record) -> Result<void> {
+                                         fields.take("disk", record.disk);
+                                         fields.take("number", record.number);
+                                         for (const Json& entry : fields.take_json("at")) {
+                                           record.at[entry.at(0).get<std::uint64_t>()] = entry.at(1).get<Revision>();
+                                         }
+                                         for (const Json& entry : fields.take_json("but")) {
+                                           HANSA_TRY(oci::Digest digest, digest_of(entry));
+                                           record.exceptions.push_back(std::move(digest));
+                                         }
+                                         std::ranges::sort(record.exceptions);
+                                         return {};
+                                       });
 }
 
 std::string encode(const PullBatchRecord& record) {
@@ -147,7 +193,7 @@ std::string encode(const PullBatchRecord& record) {
 }
 
 Result<PullBatchRecord> decode_pull_batch(std::string_view value) {
-  return decoded<PullBatchRecord>("count of pulls", value, [](Fields& fields, PullBatchRecord& record) -> Result<void> {
+  return decoded<PullBatchRecord>("pull batch", value, [](Fields& fields, PullBatchRecord& record) -> Result<void> {
     const Json repositories = fields.take_json("repos");
     if (!repositories.is_object()) return {};
     for (const auto& [name, counts] : repositories.items()) record.repositories[name] = counts_of(counts);
@@ -162,11 +208,10 @@ std::string encode(const FoldedRecord& record) {
 }
 
 Result<FoldedRecord> decode_folded(std::string_view value) {
-  return decoded<FoldedRecord>("mark of counted pulls", value,
-                               [](Fields& fields, FoldedRecord& record) -> Result<void> {
-                                 fields.take("batches", record.batches);
-                                 return {};
-                               });
+  return decoded<FoldedRecord>("folded batches", value, [](Fields& fields, FoldedRecord& record) -> Result<void> {
+    fields.take("batches", record.batches);
+    return {};
+  });
 }
 
 std::string encode(const StatsRecord& record) {
@@ -179,7 +224,7 @@ std::string encode(const StatsRecord& record) {
 }
 
 Result<StatsRecord> decode_stats(std::string_view value) {
-  return decoded<StatsRecord>("counter of pulls", value, [](Fields& fields, StatsRecord& record) -> Result<void> {
+  return decoded<StatsRecord>("pull statistics", value, [](Fields& fields, StatsRecord& record) -> Result<void> {
     fields.take("pulls", record.pulls);
     fields.take("last", record.last_ms);
     fields.take("forgotten", record.forgotten_ms);
@@ -189,16 +234,16 @@ Result<StatsRecord> decode_stats(std::string_view value) {
 }
 
 bool counts_for_pushes(std::string_view id, const NodeRecord& node, const ClusterLayout& layout) {
-  return node.state == "active" && std::ranges::find(layout.members, id) != layout.members.end();
+  return node.state == NodeState::active && std::ranges::find(layout.members, id) != layout.members.end();
 }
 
-bool holds_digest(std::string_view id, const NodeRecord& node, const ReplicationWatermark& holds, const ClusterLayout& layout,
-                  const oci::Digest& digest, Revision since) {
-  if (since == 0 || node.state != "active" || holds.disk != node.disk) return false;
-  const auto at = holds.at.find(layout.number);
-  if (at == holds.at.end() || at->second < since) return false;
+bool watermark_covers(std::string_view id, const NodeRecord& node, const ReplicationWatermark& watermark,
+                      const ClusterLayout& layout, const oci::Digest& digest, Revision since) {
+  if (since == 0 || node.state != NodeState::active || watermark.disk != node.disk) return false;
+  const auto at = watermark.at.find(layout.number);
+  if (at == watermark.at.end() || at->second < since) return false;
   if (std::ranges::find(layout.members, id) == layout.members.end()) return false;
-  return !std::ranges::binary_search(holds.but, digest);
+  return !std::ranges::binary_search(watermark.exceptions, digest);
 }
 
 }  // namespace hansa::catalog

@@ -1,5 +1,4 @@
-// Records of members beside node/<id> (catalog/records/records.h): what they say of themselves while they live, what lies on
-// their disks, and their counts of pulls.
+// Per-member records other than NodeRecord (records.h): the liveness lease, the replication watermark and pull counts.
 #pragma once
 
 #include <map>
@@ -12,57 +11,62 @@
 
 namespace hansa::catalog {
 
-// alive/<id>, leased. Figures are hints for choosing whom to ask and for people; never a ground for safety.
+// The liveness lease of a node, stored at alive/<id>. The figures are hints for peer selection and for operators; no
+// safety decision depends on them.
 struct AliveRecord : RecordBase {
-  std::string boot;            // nonce of the start that wrote it
-  std::uint64_t requests = 0;  // under way
-  std::uint64_t uploads = 0;   // open
+  std::string boot;            // NodeRecord::boot of the run that wrote the record.
+  std::uint64_t requests = 0;  // Requests in progress.
+  std::uint64_t uploads = 0;   // Open upload sessions.
   std::uint64_t disk_total = 0;
   std::uint64_t disk_available = 0;
-  Revision applied = 0;                       // revision of its view
-  std::uint64_t missing = 0;                  // blobs that it lacks and will fetch
-  std::uint64_t missing_bytes = 0;            // of those, as far as the catalog knows
-  std::uint64_t filled_bytes = 0;             // fetched for that since its start
-  std::optional<std::uint64_t> seconds_left;  // until nothing is missing; empty: nobody can say
-  std::uint64_t sent = 0;                     // payload bytes to clients and peers since that start (io/traffic.h)
-  std::uint64_t received = 0;                 // and from them
+  Revision applied = 0;                       // Revision of the node's view.
+  std::uint64_t missing = 0;                  // Blobs that the node still has to fetch.
+  std::uint64_t missing_bytes = 0;            // Their total size, as far as the catalog knows it.
+  std::uint64_t filled_bytes = 0;             // Bytes backfilled during this run.
+  std::optional<std::uint64_t> seconds_left;  // Estimated time until backfill completes, if known.
+  std::uint64_t sent = 0;                     // Payload bytes sent to clients and peers during this run (io/traffic.h).
+  std::uint64_t received = 0;                 // Payload bytes received from them.
 };
 
-inline constexpr std::size_t max_exceptions = 500;  // digests; a mark that would need more does not move
+// A watermark does not advance if it would need more exceptions than this.
+inline constexpr std::size_t max_exceptions = 500;
 
-// holds/<id>: "all that the catalog names at that revision and that layout gives this node lies fsynced on that disk,
-// except `but`" (DESIGN 6.4).
+// A node's claim that every blob which the catalog references at a given revision, and which the layout assigns to the
+// node, is fsynced on `disk`, apart from `exceptions`. Stored at holds/<id>. See docs/design/replication.md.
 struct ReplicationWatermark : RecordBase {
   std::string disk;
-  std::uint64_t number = 0;              // rises with each mark of a disk, which knows it first (node/identity.h)
-  std::map<std::uint64_t, Revision> at;  // by number of the layout
-  std::vector<oci::Digest> but;          // ascending
+  // Sequence number of this disk's watermarks. It is saved on the disk first (node/identity.h).
+  std::uint64_t number = 0;
+  std::map<std::uint64_t, Revision> at;  // The revision covered, by layout number.
+  std::vector<oci::Digest> exceptions;   // In ascending order.
 };
 
-// pulls/<node>/<batch>: counts of one node since its batch before.
 struct PullCount {
   std::uint64_t pulls = 0;
-  std::int64_t last_ms = 0;      // wall time
-  std::int64_t measured_ms = 0;  // slow clock, never before the last pull (see measured_since); 0: not known
+  std::int64_t last_ms = 0;      // Wall-clock time of the last pull.
+  std::int64_t measured_ms = 0;  // GC clock time, no earlier than the last pull; 0 if unknown.
 };
-// By digest's text, or ":" + tag.
+// Keyed by digest, or by ":" followed by a tag.
 using PullCounts = std::map<std::string, PullCount>;
+// The pulls that one node counted since its previous batch. Stored at pulls/<node>/<batch>.
 struct PullBatchRecord : RecordBase {
   std::map<std::string, PullCounts> repositories;
 };
-// folded/<node>: the newest batches that were folded, so that a batch whose commit was unknown is not put again.
+// The node's most recent batches that were folded (merged) into the statistics. This prevents a batch whose commit had
+// an unknown outcome from being counted twice. Stored at folded/<node>.
 struct FoldedRecord : RecordBase {
   std::vector<std::string> batches;
 };
 
-// Per repository. Those of what is not there any more go first, then the ones pulled longest ago.
+// Limit per repository. Entries for deleted tags and manifests are evicted first, then the least recently pulled.
 inline constexpr std::size_t max_stats_entries = 800;
 
-// stats/<name>
+// Pull statistics of a repository. Stored at stats/<name>.
 struct StatsRecord : RecordBase {
-  std::uint64_t pulls = 0;  // all, entries that went included
+  std::uint64_t pulls = 0;  // Total, including evicted entries.
   std::int64_t last_ms = 0;
-  std::int64_t forgotten_ms = 0;  // slow clock: what is there and has no entry was not pulled later; 0: never
+  // GC clock time after which no existing tag or manifest without an entry was pulled; 0 if none was ever pulled.
+  std::int64_t forgotten_ms = 0;
   PullCounts entries;
 };
 
@@ -72,17 +76,17 @@ std::string encode(const PullBatchRecord& record);
 std::string encode(const FoldedRecord& record);
 std::string encode(const StatsRecord& record);
 Result<AliveRecord> decode_alive(std::string_view value);
-Result<ReplicationWatermark> decode_holds(std::string_view value);
+Result<ReplicationWatermark> decode_watermark(std::string_view value);
 Result<PullBatchRecord> decode_pull_batch(std::string_view value);
 Result<FoldedRecord> decode_folded(std::string_view value);
 Result<StatsRecord> decode_stats(std::string_view value);
 
-// Whether a member's receipts count for a push: it is of the layout, and does not drain (H4).
+// Returns true if the node's receipts count toward the write quorum: it is active and in the layout (H4).
 bool counts_for_pushes(std::string_view id, const NodeRecord& node, const ClusterLayout& layout);
 
-// Whether layout and mark say that the digest lies on that member's disk (design review, section 3). `since`: see
-// Snapshot::since_of; 0: nothing names it, so nobody is held to it.
-bool holds_digest(std::string_view id, const NodeRecord& node, const ReplicationWatermark& holds, const ClusterLayout& layout,
-                  const oci::Digest& digest, Revision since);
+// Returns true if the layout and the watermark guarantee that `digest` is on the node's disk. `since` is the result of
+// Snapshot::referenced_since(). If it is 0, the digest is unreferenced and no watermark covers it.
+bool watermark_covers(std::string_view id, const NodeRecord& node, const ReplicationWatermark& watermark,
+                      const ClusterLayout& layout, const oci::Digest& digest, Revision since);
 
 }  // namespace hansa::catalog

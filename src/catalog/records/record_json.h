@@ -1,6 +1,5 @@
-// How records become JSON text and back: unknown fields are kept, newer formats refused, nlohmann's exceptions end
-// here.
-// For the .cc files of this room that encode records.
+// Helpers for encoding and decoding records as JSON. They preserve unknown fields, reject newer formats and convert
+// nlohmann exceptions to errors. Private to catalog/records.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -15,12 +14,12 @@ namespace hansa::catalog::json {
 
 using Json = nlohmann::json;
 
-inline Error damaged(std::string_view what, std::string_view why) {
-  return make_error(ErrorCode::corrupt, "the stored record of a " + std::string(what) + " cannot be read (" +
-                                            std::string(why) + "); restore the metadata from a backup");
+inline Error damaged(std::string_view what, std::string_view detail) {
+  return make_error(ErrorCode::corrupt, "the stored " + std::string(what) + " record cannot be read (" +
+                                            std::string(detail) + "); restore the metadata from a backup");
 }
 
-// Writes known fields over the kept unknown ones.
+// Returns an object with the record's preserved unknown fields, the format number and the operation id.
 inline Json begin(const RecordBase& base) {
   Json json = Json::object();
   if (!base.extra.empty()) {
@@ -36,7 +35,7 @@ inline std::string text_of(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-// Takes known fields out of an object; what is left over is `extra`.
+// Extracts known fields from an object. finish() saves the remaining ones in RecordBase::extra.
 class Fields {
  public:
   explicit Fields(Json json) : json_(std::move(json)) {}
@@ -73,18 +72,19 @@ inline Result<oci::Digest> digest_of(const Json& json) {
   return oci::Digest::parse(json.get_ref<const std::string&>());
 }
 
-// Parses, checks the format, and runs `fill(fields)` with exceptions turned into errors.
-template <class Record, class Fill>
-Result<Record> decoded_json(std::string_view what, Json json, Fill fill) {
+// Checks the format number and calls `read_fields(fields, record)`, converting exceptions to errors.
+template <class Record, class ReadFields>
+Result<Record> decoded_json(std::string_view what, Json json, ReadFields read_fields) {
   if (!json.is_object()) return damaged(what, "not a JSON object");
   try {
     if (json.value("f", 0) > record_format) {
-      return make_error(ErrorCode::unsupported, "the record of a " + std::string(what) +
-                                                    " was written by a newer version of Hansa; upgrade this node");
+      return make_error(
+          ErrorCode::unsupported,
+          "the " + std::string(what) + " record was written by a newer version of Hansa; upgrade this node");
     }
     Record record;
     Fields fields(std::move(json));
-    HANSA_CHECK(fill(fields, record));
+    HANSA_CHECK(read_fields(fields, record));
     fields.finish(record);
     return record;
   } catch (const Json::exception& error) {
@@ -92,9 +92,9 @@ Result<Record> decoded_json(std::string_view what, Json json, Fill fill) {
   }
 }
 
-template <class Record, class Fill>
-Result<Record> decoded(std::string_view what, std::string_view value, Fill fill) {
-  return decoded_json<Record>(what, Json::parse(value, nullptr, false), fill);
+template <class Record, class ReadFields>
+Result<Record> decoded(std::string_view what, std::string_view value, ReadFields read_fields) {
+  return decoded_json<Record>(what, Json::parse(value, nullptr, false), read_fields);
 }
 
 }  // namespace hansa::catalog::json

@@ -19,10 +19,10 @@ std::string join(std::string_view prefix, std::string_view name, char separator,
 }
 }  // namespace
 
-std::string repo(const oci::RepositoryName& name) {
+std::string delete_guard(const oci::RepositoryName& name) {
   return "repo/" + name.text();
 }
-std::string in(const oci::RepositoryName& name) {
+std::string push_guard(const oci::RepositoryName& name) {
   return "in/" + name.text();
 }
 std::string manifest(const oci::RepositoryName& name, const oci::Digest& digest) {
@@ -46,7 +46,7 @@ std::string node(std::string_view id) {
 std::string alive(std::string_view id) {
   return std::string("alive/").append(id);
 }
-std::string holds(std::string_view id) {
+std::string watermark(std::string_view id) {
   return std::string("holds/").append(id);
 }
 std::string pulls(std::string_view id, std::string_view batch) {
@@ -69,12 +69,15 @@ namespace {
 struct Shape {
   std::string_view prefix;
   KeyKind kind;
-  char separator;  // between the repository and the rest; 0: no repository, 1: nothing but the repository
+  // Separates the repository from the rest. 0 means that the key has no repository, 1 that it has nothing else.
+  char separator;
 };
 constexpr std::array shapes = {
-    Shape{"repo/", KeyKind::repo, 1}, Shape{"in/", KeyKind::in, 1},       Shape{"manifest/", KeyKind::manifest, '@'},
-    Shape{"tag/", KeyKind::tag, ':'}, Shape{"link/", KeyKind::link, '@'}, Shape{"grave/", KeyKind::tombstone, '@'},
-    Shape{"node/", KeyKind::node, 0}, Shape{"alive/", KeyKind::alive, 0}, Shape{"holds/", KeyKind::holds, 0},
+    Shape{"repo/", KeyKind::delete_guard, 1},   Shape{"in/", KeyKind::push_guard, 1},
+    Shape{"manifest/", KeyKind::manifest, '@'}, Shape{"tag/", KeyKind::tag, ':'},
+    Shape{"link/", KeyKind::link, '@'},         Shape{"grave/", KeyKind::tombstone, '@'},  // Stored name.
+    Shape{"node/", KeyKind::node, 0},           Shape{"alive/", KeyKind::alive, 0},
+    Shape{"holds/", KeyKind::watermark, 0},
 };
 
 }  // namespace
@@ -114,7 +117,7 @@ std::vector<ReferenceItem> references_of(const oci::Manifest& manifest) {
 
 namespace {
 
-// Bytes of the text in JSON, where a control character takes six.
+// Returns the size of `text` after JSON escaping, in which a control character takes six bytes.
 std::size_t escaped_size(std::string_view text) {
   std::size_t bytes = 0;
   for (const char c : text) {
@@ -135,7 +138,7 @@ ManifestRecord make_manifest_record(const oci::Manifest& manifest) {
   if (manifest.subject) record.subject = manifest.subject->digest;
   record.annotations = manifest.annotations;
   record.references = references_of(manifest);
-  constexpr std::size_t per_reference = 100;  // digest, size, punctuation
+  constexpr std::size_t per_reference = 100;  // Digest, size and punctuation.
   std::size_t bytes = 0;
   for (const auto& [name, value] : record.annotations) bytes += escaped_size(name) + escaped_size(value);
   for (const ReferenceItem& item : record.references) bytes += per_reference + item.descriptor.media_type.size();
@@ -149,15 +152,15 @@ ManifestRecord make_manifest_record(const oci::Manifest& manifest) {
 
 std::uint64_t age_of(const TickRecord& tick, Revision tick_mod, Revision mod) {
   if (tick_mod <= mod) return 0;
-  // The oldest mark that began after `mod` bounds the age from below; marks between were only thinned out.
-  const auto first = std::ranges::find_if(tick.past, [mod](const TickEntry& mark) { return mark.mod > mod; });
+  // The oldest retained tick that began after `mod` gives a lower bound. Earlier ones may have been thinned out.
+  const auto first = std::ranges::find_if(tick.past, [mod](const TickEntry& entry) { return entry.mod > mod; });
   const TickNumber oldest = first == tick.past.end() ? tick.number : first->number;
   return tick.number - oldest + 1;
 }
 
 std::int64_t measured_since(const TickRecord& tick, Revision tick_mod, Revision mod) {
   if (tick_mod <= mod) return 0;
-  const auto first = std::ranges::find_if(tick.past, [mod](const TickEntry& mark) { return mark.mod > mod; });
+  const auto first = std::ranges::find_if(tick.past, [mod](const TickEntry& entry) { return entry.mod > mod; });
   return first == tick.past.end() ? 0 : std::max<std::int64_t>(0, tick.measured_ms - first->measured_ms);
 }
 

@@ -1,9 +1,11 @@
-// Keys and values of the catalog's records in the metadata store (docs: the commit table).
+// Keys and values of the catalog's records in the metadata store (docs/design/commit-table.md).
 //
-// Names exclude ':' and '@', so keys need no escaping. Values are compact JSON with a format number ("f"), the id of
-// the operation that wrote them ("op"), and fields of newer versions, which are kept when a record is written again
-// (`extra`). Times are wall times in milliseconds, for people only: safety never reads them (P10).
-// Everything here is a value; decode errors are ErrorCode::corrupt and name the key's kind.
+// Repository names contain neither ':' nor '@', so keys need no escaping. Values are compact JSON with a format number
+// ("f") and the id of the operation that wrote them ("op"). Fields added by newer versions are preserved when a record
+// is rewritten. Wall-clock times are in milliseconds and are informational; no safety decision reads them (P10).
+//
+// The decode functions fail with ErrorCode::corrupt if the value is malformed, and with ErrorCode::unsupported if it
+// has a newer format.
 #pragma once
 
 #include <cstdint>
@@ -24,22 +26,27 @@ namespace hansa::catalog {
 using meta::Revision;
 using TickNumber = std::uint64_t;
 
-inline constexpr int record_format = 1;                       // what this version writes; newer ones are refused
-inline constexpr std::size_t max_record_details = 32 * 1024;  // bytes of references + annotations in a record (H15)
+// The format that this version writes. Records with a newer format are rejected.
+inline constexpr int record_format = 1;
+// Maximum bytes of references and annotations stored inline in a manifest record (H15).
+inline constexpr std::size_t max_record_details = 32 * 1024;
 
+// Functions that build the key of each record.
 namespace keys {
 inline constexpr std::string_view tick = "tick";
 inline constexpr std::string_view layout = "layout";
-std::string repo(const oci::RepositoryName& name);  // the gate's inner door
-std::string in(const oci::RepositoryName& name);    // the gate's outer door
+// The two conflict keys of a repository, which serialize deletes against pushes (H5). Deletes write the delete guard,
+// repo/<name>, which also stores the RepositoryRecord. Pushes write the push guard, in/<name>.
+std::string delete_guard(const oci::RepositoryName& name);
+std::string push_guard(const oci::RepositoryName& name);
 std::string manifest(const oci::RepositoryName& name, const oci::Digest& digest);
 std::string tag(const oci::RepositoryName& name, const oci::Tag& tag);
-std::string expired(const oci::RepositoryName& name, const oci::Tag& tag);  // what retention removed
+std::string expired(const oci::RepositoryName& name, const oci::Tag& tag);  // A tag removed by retention.
 std::string link(const oci::RepositoryName& name, const oci::Digest& digest);
 std::string tombstone(const oci::RepositoryName& name, const oci::Digest& digest);
 std::string node(std::string_view id);
 std::string alive(std::string_view id);
-std::string holds(std::string_view id);
+std::string watermark(std::string_view id);
 std::string pulls(std::string_view id, std::string_view batch);
 std::string folded(std::string_view id);
 std::string stats(const oci::RepositoryName& name);
@@ -51,17 +58,17 @@ enum class KeyKind : std::uint8_t {
   head,
   tick,
   layout,
-  repo,
-  in,
+  delete_guard,
+  push_guard,
   manifest,
   tag,
   link,
   tombstone,
   node,
   alive,
-  holds
+  watermark
 };
-// A key taken apart; views into the key. `rest` is the tag, the digest's text or the node id.
+// The components of a key, as views into it. `rest` is the tag, the digest or the node id.
 struct KeyParts {
   KeyKind kind = KeyKind::other;
   std::string_view repository;
@@ -69,48 +76,53 @@ struct KeyParts {
 };
 KeyParts split_key(std::string_view key);
 
-// What every record carries.
+// Fields common to all records.
 struct RecordBase {
-  std::string operation;  // id of the commit that wrote it
-  std::string extra;      // JSON object of unknown fields; empty: none
+  std::string operation;  // Id of the commit that wrote the record.
+  std::string extra;      // Fields unknown to this version, as a JSON object; empty if there are none.
 };
 
 struct RepositoryRecord : RecordBase {
   std::int64_t created_ms = 0;
-  std::string settings;  // JSON object, opaque here; empty: none
+  std::string settings;  // A JSON object that the catalog does not interpret; may be empty.
 };
 
-enum class ReferenceKind : std::uint8_t { config, layer, child, foreign };  // foreign ones need not be held
+// The role of a descriptor in a manifest. A `foreign` blob need not exist in the registry.
+enum class ReferenceKind : std::uint8_t { config, layer, child, foreign };
 struct ReferenceItem {
   ReferenceKind kind = ReferenceKind::layer;
   oci::Descriptor descriptor;
 };
-// What `manifest` refers to, each digest and kind once.
+// Returns the references of `manifest`, with each (digest, kind) pair listed once.
 std::vector<ReferenceItem> references_of(const oci::Manifest& manifest);
 
 struct ManifestRecord : RecordBase {
   oci::ManifestKind kind = oci::ManifestKind::image;
   std::string media_type;
-  std::uint64_t size = 0;  // of the body, bytes
+  std::uint64_t size = 0;  // Size of the manifest body in bytes.
   std::string artifact_type;
   std::optional<oci::Digest> subject;
-  bool details_in_body = false;  // references and annotations were too large: they stand in the body only
+  // True if the references and annotations exceed max_record_details and must be read from the body.
+  bool details_in_body = false;
   oci::Annotations annotations;
   std::vector<ReferenceItem> references;
-  // A referrer that was pushed without a tag where its subject was not: signatures may have a repository of their own.
+  // True for a referrer that was pushed without a tag while its subject was absent from the repository. Signatures are
+  // sometimes stored in a separate repository.
   bool alone = false;
   std::int64_t pushed_ms = 0;
   std::string pushed_by;
-  Revision pushed_mod = 0;  // of a record that was put again without a push: its mod as it was pushed
+  Revision pushed_mod = 0;  // If the record was rewritten without a push, the revision of the last push; otherwise 0.
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }
 };
 ManifestRecord make_manifest_record(const oci::Manifest& manifest);
 
+// Records that a manifest was deleted.
 struct ManifestTombstone : RecordBase {
-  ManifestRecord was;       // as it stood, with the operation that had put it (H8)
-  bool swept = false;       // collection removed it, no request did: it may be put back (catalog/plan/plan_retention.h)
-  Revision buried_mod = 0;  // of a tombstone that was put again since: its mod when the manifest was deleted (H14)
-  Revision buried_at(Revision mod) const { return buried_mod != 0 ? buried_mod : mod; }
+  ManifestRecord manifest;  // The deleted record, including the operation that wrote it (H8).
+  // True if garbage collection, not a client, deleted the manifest. Only then can it be restored (plan_retention.h).
+  bool swept = false;
+  Revision deleted_mod = 0;  // If the tombstone was rewritten, the revision of the original delete; otherwise 0 (H14).
+  Revision deleted_at(Revision mod) const { return deleted_mod != 0 ? deleted_mod : mod; }
 };
 
 struct TagRecord : RecordBase {
@@ -118,66 +130,96 @@ struct TagRecord : RecordBase {
   std::string media_type;
   std::int64_t pushed_ms = 0;
   std::string pushed_by;
-  Revision pushed_mod = 0;  // of a tag that retention removed, or that was put back since: its mod as it was pushed
+  // If retention removed the tag or it was restored, the revision of the last push; otherwise 0.
+  Revision pushed_mod = 0;
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }
 };
 
-struct Receipt {  // "the digest lies fsynced on this node's disk, seen when its view stood at that tick" (H1)
+// Evidence, passed to a planner, that one replica of a blob exists: the blob was fsynced on this node's disk when the
+// node's view was at `tick` (H1). It is the catalog's counterpart of blob::DurabilityReceipt.
+struct ReplicaReceipt {
   std::string node;
   std::string disk;
   TickNumber tick = 0;
 };
 
+// Makes a blob part of a repository, whether or not a manifest references it.
 struct LinkRecord : RecordBase {
-  std::uint64_t size = 0;       // bytes
-  bool gone = false;            // deleted by a request; outranks older tombstones, swept later (H8, H14)
-  std::vector<std::string> on;  // "node#disk" of the receipts: hints for reading, never for dropping
+  std::uint64_t size = 0;  // In bytes.
+  // True if a client deleted the blob. Such a link overrides older tombstones and is swept later (H8, H14).
+  bool gone = false;
+  // The "node#disk" of each receipt. These are hints for reads and never justify dropping a replica.
+  std::vector<std::string> on;
 };
 
+// A past tick of the GC clock.
 struct TickEntry {
   TickNumber number = 0;
-  Revision mod = 0;  // revision at which that tick began
+  Revision mod = 0;  // Revision at which the tick began.
   std::int64_t wall_ms = 0;
-  std::int64_t measured_ms = 0;  // of the slow clock when it began
+  std::int64_t measured_ms = 0;  // GC clock time at which the tick began.
 };
-// The slow clock. The current tick's own mark is the record's mod.
+// The GC clock. The current tick began at this record's mod revision.
 struct TickRecord : RecordBase {
   TickNumber number = 0;
   std::int64_t wall_ms = 0;
-  std::int64_t length_ms = 0;  // one tick: the smallest grace time / 8
-  // The slow clock when this tick began: the lengths of all ticks before. It stands still while nobody runs, so it is
-  // never ahead of the time that passed (P10).
+  std::int64_t length_ms = 0;  // Length of one tick: an eighth of the shortest grace period.
+  // GC clock time at which this tick began, which is the sum of the lengths of all earlier ticks. The clock stops while
+  // no node runs, so it never gets ahead of real time (P10).
   std::int64_t measured_ms = 0;
-  std::vector<TickEntry> past;  // ascending; the last 16 and ever fewer of those before
+  // In ascending order: the last 16 ticks, and a progressively sparser sample of older ones.
+  std::vector<TickEntry> past;
 };
-// Ticks begun after `mod`, given the record and its own mod; never more than the truth where marks were thinned out.
+// Returns the number of ticks that began after revision `mod`. `tick_mod` is the mod revision of `tick`. Where the
+// history is sparse, the result errs on the low side.
 std::uint64_t age_of(const TickRecord& tick, Revision tick_mod, Revision mod);
-// The same in milliseconds of the slow clock. Ticks of a version that did not measure count nothing.
+// Like age_of(), but in milliseconds of the GC clock. Ticks written by a version that did not record their length count
+// as zero.
 std::int64_t measured_since(const TickRecord& tick, Revision tick_mod, Revision mod);
 
+// The set of members that store replicas.
 struct ClusterLayout : RecordBase {
+  // Increases with every change.
   std::uint64_t number = 0;
-  std::vector<std::string> members;   // node ids
-  std::vector<std::string> previous;  // of the layout before
-  std::uint64_t replicas = 0;         // 0: all
-  std::uint64_t write_copies = 1;     // W: receipts that a push needs
+  std::vector<std::string> members;   // Node ids.
+  std::vector<std::string> previous;  // Members of the previous layout.
+  std::uint64_t replicas = 0;         // Replicas per blob; 0 means one on every member.
+  std::uint64_t write_copies = 1;     // The write quorum W: the number of receipts that a push needs.
 };
 
-struct NodeAddresses {  // hints: a member with new addresses is the same member
-  std::string client;   // URL at which clients reach it; empty: not known
-  std::string peer;     // host:port of the peer listener; empty: none
+struct NodeAddresses {  // Where a node can be reached. Addresses may change; they are not part of the node's identity.
+  std::string client;   // URL for clients; empty if unknown.
+  std::string peer;     // host:port of the peer listener; empty if there is none.
   bool operator==(const NodeAddresses&) const = default;
 };
+
+// In both enums, `unknown` stands for a value that a newer version wrote.
+enum class NodeRole : std::uint8_t { store, unknown };
+enum class NodeState : std::uint8_t { active, draining, gone, unknown };
+std::string_view to_string(NodeRole role);
+std::string_view to_string(NodeState state);
+NodeRole parse_node_role(std::string_view text);
+NodeState parse_node_state(std::string_view text);
+
+// The registration of a node, stored at node/<id>.
 struct NodeRecord : RecordBase {
-  std::string disk;  // nonce of its disk (H4)
-  std::string boot;  // nonce of this start
+  std::string disk;  // Random id of the node's disk (H4).
+  std::string boot;  // Random id of the node's current run.
   NodeAddresses addresses;
-  std::string role = "store";
-  std::string state = "active";  // active, draining, gone
-  bool drained = false;          // gone by a drain: this disk takes part again only once the operator says so
+  NodeRole role = NodeRole::store;
+  NodeState state = NodeState::active;
+  // The stored text of an unknown role or state, so that it can be written back unchanged.
+  std::string unknown_role;
+  std::string unknown_state;
+  // True if the node is gone because it was drained. Its disk can rejoin only after the operator undoes the drain.
+  bool drained = false;
   std::string version;
-  // Hashes of the rules that must agree on all members, by name ("accessControl", "retention", ...): shows drift.
+  // Hashes of the settings that must agree on all members ("accessControl", "retention", ...), used to detect drift.
   std::map<std::string, std::string> settings;
+
+  // Return the role and the state as they are stored, even if this version does not know them.
+  std::string role_name() const;
+  std::string state_name() const;
 };
 
 std::string encode(const RepositoryRecord& record);
@@ -197,9 +239,10 @@ Result<TickRecord> decode_tick(std::string_view value);
 Result<ClusterLayout> decode_layout(std::string_view value);
 Result<NodeRecord> decode_node(std::string_view value);
 
-// A value that says only who wrote it (in/<name>, task/<name>).
+// Returns a value that contains only an operation id, as stored at in/<name> and task/<name>.
 std::string encode_operation_id(std::string_view operation);
-// Whether `value` (of any record, of `head`, or of a tombstone through what it was) was written by `operation`.
+// Returns true if `operation` wrote `value`, which may be any record or the value of `head`. For a tombstone, the
+// operation that wrote the deleted manifest also matches.
 bool written_by(std::string_view value, std::string_view operation);
 
 }  // namespace hansa::catalog

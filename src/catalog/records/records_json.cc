@@ -1,4 +1,4 @@
-// Records as JSON text.
+// JSON encoding of the records in records.h.
 #include <utility>
 
 #include "catalog/records/record_json.h"
@@ -6,7 +6,14 @@
 
 namespace hansa::catalog {
 
-using namespace json;
+using json::begin;
+using json::damaged;
+using json::decoded;
+using json::decoded_json;
+using json::digest_of;
+using json::Fields;
+using json::Json;
+using json::text_of;
 
 namespace {
 
@@ -33,7 +40,7 @@ Json to_json(const ManifestRecord& record) {
   return json;
 }
 
-Result<void> fill_references(const Json& references, ManifestRecord& record) {
+Result<void> read_references(const Json& references, ManifestRecord& record) {
   if (!references.is_array()) return {};
   record.references.reserve(references.size());
   for (const Json& entry : references) {
@@ -49,7 +56,7 @@ Result<void> fill_references(const Json& references, ManifestRecord& record) {
   return {};
 }
 
-Result<void> fill_manifest(Fields& fields, ManifestRecord& record) {
+Result<void> read_manifest(Fields& fields, ManifestRecord& record) {
   fields.take("mt", record.media_type);
   fields.take("size", record.size);
   fields.take("alone", record.alone);
@@ -65,11 +72,11 @@ Result<void> fill_manifest(Fields& fields, ManifestRecord& record) {
   fields.take("when", record.pushed_ms);
   fields.take("by", record.pushed_by);
   fields.take("pushed", record.pushed_mod);
-  return fill_references(fields.take_json("refs"), record);
+  return read_references(fields.take_json("refs"), record);
 }
 
-Json to_json(const TickEntry& mark) {
-  return Json::array({mark.number, mark.mod, mark.wall_ms, mark.measured_ms});
+Json to_json(const TickEntry& entry) {
+  return Json::array({entry.number, entry.mod, entry.wall_ms, entry.measured_ms});
 }
 
 }  // namespace
@@ -96,24 +103,26 @@ std::string encode(const ManifestRecord& record) {
 }
 
 Result<ManifestRecord> decode_manifest(std::string_view value) {
-  return decoded<ManifestRecord>("manifest", value, fill_manifest);
+  return decoded<ManifestRecord>("manifest", value, read_manifest);
 }
 
 std::string encode(const ManifestTombstone& record) {
   Json json = begin(record);
-  json["was"] = to_json(record.was);
+  json["was"] = to_json(record.manifest);
   if (record.swept) json["swept"] = true;
-  if (record.buried_mod != 0) json["buried"] = record.buried_mod;
+  if (record.deleted_mod != 0) json["buried"] = record.deleted_mod;  // Stored name.
   return text_of(json);
 }
 
 Result<ManifestTombstone> decode_tombstone(std::string_view value) {
-  return decoded<ManifestTombstone>("grave", value, [](Fields& fields, ManifestTombstone& record) -> Result<void> {
-    HANSA_TRY(record.was, decoded_json<ManifestRecord>("grave", fields.take_json("was"), fill_manifest));
-    fields.take("swept", record.swept);
-    fields.take("buried", record.buried_mod);
-    return {};
-  });
+  return decoded<ManifestTombstone>(
+      "manifest tombstone", value, [](Fields& fields, ManifestTombstone& record) -> Result<void> {
+        HANSA_TRY(record.manifest,
+                  decoded_json<ManifestRecord>("manifest tombstone", fields.take_json("was"), read_manifest));
+        fields.take("swept", record.swept);
+        fields.take("buried", record.deleted_mod);  // Stored name.
+        return {};
+      });
 }
 
 std::string encode(const TagRecord& record) {
@@ -161,7 +170,7 @@ std::string encode(const TickRecord& record) {
   json["len"] = record.length_ms;
   json["measured"] = record.measured_ms;
   Json past = Json::array();
-  for (const TickEntry& mark : record.past) past.push_back(to_json(mark));
+  for (const TickEntry& entry : record.past) past.push_back(to_json(entry));
   json["past"] = std::move(past);
   return text_of(json);
 }
@@ -172,10 +181,10 @@ Result<TickRecord> decode_tick(std::string_view value) {
     fields.take("wall", record.wall_ms);
     fields.take("len", record.length_ms);
     fields.take("measured", record.measured_ms);
-    for (const Json& entry : fields.take_json("past")) {
-      TickEntry mark{entry.at(0).get<TickNumber>(), entry.at(1).get<Revision>(), entry.at(2).get<std::int64_t>()};
-      if (entry.size() > 3) mark.measured_ms = entry.at(3).get<std::int64_t>();
-      record.past.push_back(mark);
+    for (const Json& item : fields.take_json("past")) {
+      TickEntry entry{item.at(0).get<TickNumber>(), item.at(1).get<Revision>(), item.at(2).get<std::int64_t>()};
+      if (item.size() > 3) entry.measured_ms = item.at(3).get<std::int64_t>();
+      record.past.push_back(entry);
     }
     return {};
   });

@@ -10,7 +10,7 @@ namespace {
 using testing::digest;
 using testing::name;
 
-TEST(Records, KeysComeApartAgain) {
+TEST(Records, SplitKeyReturnsKeyComponents) {
   const auto d = digest("x");
   const std::string text = keys::manifest(name("team/app"), d);
   EXPECT_EQ(text, "manifest/team/app@" + d.text());
@@ -19,12 +19,12 @@ TEST(Records, KeysComeApartAgain) {
   EXPECT_EQ(parts.repository, "team/app");
   EXPECT_EQ(parts.rest, d.text());
   EXPECT_EQ(split_key(keys::tag(name("a/b"), testing::tag("v1"))).rest, "v1");
-  EXPECT_EQ(split_key(keys::in(name("a/b"))).repository, "a/b");
+  EXPECT_EQ(split_key(keys::push_guard(name("a/b"))).repository, "a/b");
   EXPECT_EQ(split_key("head").kind, KeyKind::head);
   EXPECT_EQ(split_key("settings/x").kind, KeyKind::other);
 }
 
-TEST(Records, AManifestRecordSurvivesItsText) {
+TEST(Records, ManifestRecordRoundTrips) {
   auto manifest = testing::referrer("subject", "application/sbom", {"a", "b"});
   manifest->annotations = {{"org.x", "1"}, {"quote", "\"\\\n"}};
   ManifestRecord record = make_manifest_record(*manifest);
@@ -41,7 +41,7 @@ TEST(Records, AManifestRecordSurvivesItsText) {
   EXPECT_EQ(encode(*again), encode(record));
 }
 
-TEST(Records, FieldsOfANewerVersionAreKept) {
+TEST(Records, UnknownFieldsArePreserved) {
   const auto link = decode_link(R"({"f":1,"op":"a","size":7,"later":{"x":[1]}})");
   ASSERT_TRUE(link);
   LinkRecord changed = *link;
@@ -49,23 +49,23 @@ TEST(Records, FieldsOfANewerVersionAreKept) {
   EXPECT_EQ(encode(changed), R"({"f":1,"later":{"x":[1]},"op":"a","size":8})");
 }
 
-TEST(Records, ATombstoneThatIsPutAgainKnowsWhenItsManifestWasDeleted) {
+TEST(Records, RewrittenTombstoneKeepsDeleteRevision) {
   const auto old = decode_tombstone(R"({"f":1,"op":"a","was":{"f":1,"op":"b","mt":"x","size":1}})");
   ASSERT_TRUE(old) << describe(old.error());
-  EXPECT_EQ(old->buried_at(7), 7u);
+  EXPECT_EQ(old->deleted_at(7), 7u);
   ManifestTombstone again = *old;
-  again.buried_mod = 7;
-  EXPECT_EQ(decode_tombstone(encode(again))->buried_at(9), 7u);
+  again.deleted_mod = 7;
+  EXPECT_EQ(decode_tombstone(encode(again))->deleted_at(9), 7u);
 }
 
-TEST(Records, ANewerFormatAndDamageAreRefused) {
+TEST(Records, RejectsNewerFormatAndMalformedValues) {
   EXPECT_EQ(decode_link(R"({"f":2,"op":"a"})").error().code, ErrorCode::unsupported);
   EXPECT_EQ(decode_link("nonsense").error().code, ErrorCode::corrupt);
   EXPECT_EQ(decode_tag(R"({"f":1,"d":3})").error().code, ErrorCode::corrupt);
   EXPECT_EQ(decode_manifest(R"({"f":1,"refs":[[9,"x",1,""]]})").error().code, ErrorCode::corrupt);
 }
 
-TEST(Records, ManyReferencesStayInTheBody) {
+TEST(Records, LargeReferenceListIsNotStoredInline) {
   std::vector<std::string> layers;
   for (int i = 0; i < 1000; ++i) layers.push_back("layer " + std::to_string(i));
   const ManifestRecord record = make_manifest_record(*testing::image(layers));
@@ -74,7 +74,7 @@ TEST(Records, ManyReferencesStayInTheBody) {
   EXPECT_LT(encode(record).size(), 1000u);
 }
 
-TEST(Records, AConfigIsOneReferenceThoughItIsListedAmongTheBlobs) {
+TEST(Records, ConfigListedAmongBlobsIsOneReference) {
   auto manifest = testing::image({"config", "layer", "layer"});
   manifest->config = testing::blob("config");
   const auto items = references_of(*manifest);
@@ -83,36 +83,36 @@ TEST(Records, AConfigIsOneReferenceThoughItIsListedAmongTheBlobs) {
   EXPECT_EQ(items[1].kind, ReferenceKind::layer);
 }
 
-TEST(Records, AgeCountsTicksBegunSinceAndNeverMoreWhereMarksAreMissing) {
+TEST(Records, AgeIsLowerBoundWhenTickHistoryIsSparse) {
   TickRecord tick;
   tick.number = 30;
   tick.past = {{10, 100, 0}, {28, 280, 0}, {29, 290, 0}};
-  const Revision mod = 300;  // of tick 30
+  const Revision mod = 300;  // Start of tick 30.
   EXPECT_EQ(age_of(tick, mod, 301), 0u);
-  EXPECT_EQ(age_of(tick, mod, 300), 0u);  // in the tick's own commit
+  EXPECT_EQ(age_of(tick, mod, 300), 0u);  // The tick's own commit.
   EXPECT_EQ(age_of(tick, mod, 299), 1u);
   EXPECT_EQ(age_of(tick, mod, 285), 2u);
-  EXPECT_EQ(age_of(tick, mod, 110), 3u);  // the truth is up to 20: never more than what is known
+  EXPECT_EQ(age_of(tick, mod, 110), 3u);  // The true age may be up to 20.
   EXPECT_EQ(age_of(tick, mod, 50), 21u);
 }
 
-TEST(Records, MeasuredAgeIsNeverMoreThanWhatTicksMeasured) {
+TEST(Records, MeasuredAgeIsLowerBound) {
   TickRecord tick;
   tick.number = 30;
   tick.measured_ms = 9000;
   tick.past = {{10, 100, 0, 2000}, {28, 280, 0, 8000}, {29, 290, 0, 8400}};
-  const Revision mod = 300;  // of tick 30
+  const Revision mod = 300;  // Start of tick 30.
   EXPECT_EQ(measured_since(tick, mod, 300), 0);
-  EXPECT_EQ(measured_since(tick, mod, 295), 0);  // in tick 29, of which nobody knows how much was over
+  EXPECT_EQ(measured_since(tick, mod, 295), 0);  // At an unknown time within tick 29.
   EXPECT_EQ(measured_since(tick, mod, 285), 600);
   EXPECT_EQ(measured_since(tick, mod, 110), 1000);
   EXPECT_EQ(measured_since(tick, mod, 50), 7000);
-  for (TickEntry& mark : tick.past) mark.measured_ms = 0;  // of a version that did not measure
+  for (TickEntry& entry : tick.past) entry.measured_ms = 0;  // As written by a version that did not record lengths.
   tick.measured_ms = 500;
-  EXPECT_EQ(measured_since(tick, mod, 50), 500) << "since the upgrade";
+  EXPECT_EQ(measured_since(tick, mod, 50), 500) << "only time since the upgrade counts";
 }
 
-TEST(Records, ATickMeasuresTheShorterOfWhatWasPromisedAndWhatPassed) {
+TEST(Records, TickAdvancesClockByShorterOfOldAndNewLength) {
   testing::Fixture fixture;
   fixture.tick(2);
   const auto length = [&](io::Duration passed) {
@@ -121,15 +121,15 @@ TEST(Records, ATickMeasuresTheShorterOfWhatWasPromisedAndWhatPassed) {
   };
   const std::int64_t before = fixture.now().tick().value()->record.measured_ms;
   EXPECT_EQ(before, 2 * 7 * 60 * 1000);
-  EXPECT_EQ(length(std::chrono::hours(3)), before + 7 * 60 * 1000);  // the one that ends had the old length
+  EXPECT_EQ(length(std::chrono::hours(3)), before + 7 * 60 * 1000);  // The ending tick had the old length.
   EXPECT_EQ(length(std::chrono::seconds(1)), before + 7 * 60 * 1000 + 1000);
 }
 
-TEST(Records, WhoWroteAValueIsKnownAlsoThroughATombstone) {
+TEST(Records, WrittenByMatchesBothOperationsOfTombstone) {
   ManifestTombstone tombstone;
   tombstone.operation = "delete";
-  tombstone.was = make_manifest_record(*testing::image({}));
-  tombstone.was.operation = "put";
+  tombstone.manifest = make_manifest_record(*testing::image({}));
+  tombstone.manifest.operation = "put";
   EXPECT_TRUE(written_by(encode(tombstone), "delete"));
   EXPECT_TRUE(written_by(encode(tombstone), "put"));
   EXPECT_FALSE(written_by(encode(tombstone), "other"));

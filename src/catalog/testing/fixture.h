@@ -1,5 +1,4 @@
-// A catalog on the real SQLite store over a simulated disk, with short hands for what tests push and remove.
-// For tests only.
+// Test fixture: a catalog on the real SQLite store and a simulated disk, with helpers for common operations.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -31,7 +30,7 @@ inline oci::Descriptor blob(std::string_view content) {
   return {"application/vnd.test.layer", digest(content), content.size()};
 }
 
-// An image of these layers; its digest is that of `id`.
+// Returns an image manifest with these layers.
 inline std::shared_ptr<oci::Manifest> image(const std::vector<std::string>& layers) {
   auto manifest = std::make_shared<oci::Manifest>();
   manifest->media_type = oci::media_type::image_manifest;
@@ -57,7 +56,7 @@ inline std::shared_ptr<oci::Manifest> referrer(std::string_view subject, std::st
   return manifest;
 }
 
-// The view under another schema version: opening a database with it drops the tables and fills them anew.
+// Reports another schema version for the view, which forces a rebuild when the database is opened.
 class RebuiltView final : public meta::sqlite::Projection {
  public:
   RebuiltView(View& view, int version) : view_(view), version_(version) {}
@@ -78,10 +77,10 @@ class RebuiltView final : public meta::sqlite::Projection {
 
 class Fixture {
  public:
-  explicit Fixture(bool founded = true) {
+  explicit Fixture(bool bootstrapped = true) {
     EXPECT_TRUE(disk.make_directories("/data"));
     open();
-    if (founded) found();
+    if (bootstrapped) bootstrap();
   }
   ~Fixture() { close(); }
 
@@ -109,7 +108,7 @@ class Fixture {
     return *std::move(snapshot);
   }
   Result<Submitted> submit(Planner planner) { return sim::run(world, executor, catalog->submit(std::move(planner))); }
-  // Commits what was planned earlier; whether it conflicts.
+  // Commits a plan that was made earlier and returns true if it conflicts.
   bool conflicts(const Plan& plan) {
     auto outcome = sim::run(world, executor, store->commit(plan.commit.value()));
     EXPECT_TRUE(outcome) << describe(outcome.error());
@@ -122,14 +121,13 @@ class Fixture {
     record.boot = "boot-1";
     return record;
   }
-  void found() {
-    const auto done =
-        submit([this](const Planning& p) { return plan_first_start(p, "n1", node_record(), tick_length); });
+  void bootstrap() {
+    const auto done = submit([this](const Planning& p) { return plan_bootstrap(p, "n1", node_record(), tick_length); });
     ASSERT_TRUE(done) << describe(done.error());
   }
-  std::vector<Receipt> receipts() const { return {{"n1", "disk-1", catalog->newest_tick()}}; }
+  std::vector<ReplicaReceipt> receipts() const { return {{"n1", "disk-1", catalog->newest_tick()}}; }
 
-  // Planners of the usual operations.
+  // Planners for common operations.
   Planner linking(std::string_view repository, std::string_view content) const {
     const LinkUpload upload{name(repository), digest(content), content.size(), receipts()};
     return [upload](const Planning& p) { return plan_link(p, upload); };
@@ -175,7 +173,7 @@ class Fixture {
     return [current = catalog->newest_tick()](const Planning& p) { return plan_tick(p, current, tick_length); };
   }
 
-  // The same, carried out; they must succeed.
+  // These submit the operation and expect it to succeed.
   void link(std::string_view repository, std::string_view content) { must(linking(repository, content)); }
   void put(std::string_view repository, std::string_view id, std::shared_ptr<const oci::Manifest> manifest,
            const std::vector<std::string>& tags = {}) {
@@ -185,10 +183,10 @@ class Fixture {
     const auto done = submit(std::move(planner));
     EXPECT_TRUE(done) << describe(done.error());
   }
-  // The error of an operation that must be refused; `internal` when it was not.
+  // Submits an operation that is expected to fail and returns its error code, or ErrorCode::internal if it succeeded.
   ErrorCode refusal(Planner planner) {
     const auto done = submit(std::move(planner));
-    EXPECT_FALSE(done) << "it was carried out";
+    EXPECT_FALSE(done) << "the operation unexpectedly succeeded";
     return done ? ErrorCode::internal : done.error().code;
   }
   void tick(int times = 1) {
@@ -205,7 +203,7 @@ class Fixture {
     }
     return all;
   }
-  // One whole sweep; how many records went.
+  // Sweeps the repository once and returns the number of candidates.
   std::size_t sweep(std::string_view repository) {
     auto items = candidates(repository);
     for (std::size_t i = 0; i < items.size(); i += max_sweep_records) {

@@ -1,5 +1,4 @@
-// The catalog as plain sets, for comparison with the real one in random tests. Says what each operation must do and
-// knows nothing of keys, revisions or tables. For tests only.
+// A reference model of the catalog for randomized tests. It uses plain sets and has no keys, revisions or tables.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +18,7 @@ class Model {
  public:
   static constexpr std::array<const char*, 2> repositories = {"app", "lib"};
 
-  // Six blobs; images i0..i3, an index over two of them, and a signature of one.
+  // There are six blobs, four images, an index of two images, and a signature of one image.
   static std::vector<std::string> blobs() { return {"b0", "b1", "b2", "b3", "b4", "b5"}; }
   static std::vector<std::string> manifests() { return {"i0", "i1", "i2", "i3", "idx", "sig"}; }
   std::vector<std::string> all_ids() const {
@@ -49,7 +48,7 @@ class Model {
   std::string draw_manifest(sim::SimRandom& random) const { return manifests()[random.below(manifests().size())]; }
   std::string draw_tag(sim::SimRandom& random) const { return "t" + std::to_string(random.below(3)); }
 
-  // ---- operations: whether they are allowed -----------------------------------------------------------------------
+  // ---- operations, which return whether they are allowed ----------------------------------------------------------
 
   void link(const std::string& r, const std::string& b) { at(r).links[b] = {++time_, tick_, false}; }
   bool mount(const std::string& r, const std::string& from, const std::string& b) {
@@ -82,27 +81,27 @@ class Model {
   bool delete_manifest(const std::string& r, const std::string& id) {
     if (!at(r).manifests.contains(id)) return false;
     if (is_child(r, id)) return false;
-    bury(r, id);
+    replace_with_tombstone(r, id);
     return true;
   }
   bool delete_blob(const std::string& r, const std::string& b) {
-    if (!present(r, b) || held(r, b)) return false;
+    if (!present(r, b) || referenced(r, b)) return false;
     at(r).links[b] = {++time_, tick_, true};
     return true;
   }
   void tick() { ++tick_; }
 
-  // Finds first, then removes: what one removal frees goes in the next sweep.
+  // Finds all garbage before removing any, so records that this sweep frees are left for the next one.
   std::size_t sweep(const std::string& r) {
     Repository& repo = at(r);
     std::vector<std::string> links;
     std::vector<std::string> manifests_gone;
     std::vector<std::string> tombstones;
     for (const auto& [b, state] : repo.links) {
-      if (age(state.tick) >= 10 && !held(r, b) && tombstone_time(r, b) == 0) links.push_back(b);
+      if (age(state.tick) >= 10 && !referenced(r, b) && tombstone_time(r, b) == 0) links.push_back(b);
     }
     for (const auto& [id, since] : repo.manifests) {
-      if (age(since) >= 10 && !manifest_held(r, id)) manifests_gone.push_back(id);
+      if (age(since) >= 10 && !is_manifest_retained(r, id)) manifests_gone.push_back(id);
     }
     for (const auto& [id, tombstone] : repo.tombstones) {
       const bool also_manifest = std::ranges::find(manifests_gone, id) != manifests_gone.end();
@@ -111,25 +110,25 @@ class Model {
     const std::size_t found = links.size() + manifests_gone.size() + tombstones.size();
     for (const auto& b : links) repo.links.erase(b);
     for (const auto& id : tombstones) repo.tombstones.erase(id);
-    for (const auto& id : manifests_gone) bury(r, id);
+    for (const auto& id : manifests_gone) replace_with_tombstone(r, id);
     swept_ += found;
     return found;
   }
   std::size_t swept() const { return swept_; }
 
-  // ---- answers ----------------------------------------------------------------------------------------------------
+  // ---- queries ----------------------------------------------------------------------------------------------------
 
   bool has_manifest(const std::string& r, const std::string& id) const { return at(r).manifests.contains(id); }
   bool present(const std::string& r, const std::string& d) const {
     const auto link = at(r).links.find(d);
-    return (link != at(r).links.end() && !link->second.gone) || held(r, d) || has_manifest(r, d);
+    return (link != at(r).links.end() && !link->second.gone) || referenced(r, d) || has_manifest(r, d);
   }
   std::vector<std::string> tags(const std::string& r) const {
     std::vector<std::string> names;
     for (const auto& [tag, id] : at(r).tags) names.push_back(tag);
     return names;
   }
-  bool named(const std::string& d) const {
+  bool is_referenced(const std::string& d) const {
     for (const char* r : repositories) {
       if (present(r, d) || tombstone_time(r, d) != 0 || at(r).tombstones.contains(d)) return true;
       for (const auto& [id, tombstone] : at(r).tombstones) {
@@ -152,7 +151,7 @@ class Model {
   };
   struct Repository {
     std::map<std::string, Link> links;
-    std::map<std::string, std::uint64_t> manifests;  // tick from which their age counts
+    std::map<std::string, std::uint64_t> manifests;  // The tick at which each manifest's age starts.
     std::map<std::string, Tombstone> tombstones;
     std::map<std::string, std::string> tags;
   };
@@ -161,7 +160,7 @@ class Model {
   const Repository& at(const std::string& r) const { return state_.at(r); }
   std::uint64_t age(std::uint64_t since) const { return tick_ - since; }
 
-  bool held(const std::string& r, const std::string& b) const {
+  bool referenced(const std::string& r, const std::string& b) const {
     return std::ranges::any_of(at(r).manifests, [&b](const auto& entry) {
       const auto list = layers(entry.first);
       return std::ranges::find(list, b) != list.end();
@@ -186,7 +185,7 @@ class Model {
       return std::ranges::find(list, id) != list.end();
     });
   }
-  bool manifest_held(const std::string& r, const std::string& id) const {
+  bool is_manifest_retained(const std::string& r, const std::string& id) const {
     const bool tagged = std::ranges::any_of(at(r).tags, [&id](const auto& entry) { return entry.second == id; });
     return tagged || is_child(r, id) || (!subject(id).empty() && has_manifest(r, subject(id)));
   }
@@ -194,7 +193,7 @@ class Model {
     const auto found = at(r).manifests.find(id);
     if (found != at(r).manifests.end()) found->second = tick_;
   }
-  void bury(const std::string& r, const std::string& id) {
+  void replace_with_tombstone(const std::string& r, const std::string& id) {
     Repository& repo = at(r);
     repo.manifests.erase(id);
     repo.tombstones[id] = {++time_, tick_};

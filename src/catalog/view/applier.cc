@@ -7,16 +7,16 @@ namespace hansa::catalog {
 Result<void> Applier::change(const meta::Change& change) {
   const KeyParts parts = split_key(change.now.key);
   switch (parts.kind) {
-    case KeyKind::repo:
+    case KeyKind::delete_guard:
     case KeyKind::manifest:
     case KeyKind::tag:
     case KeyKind::link:
     case KeyKind::tombstone: break;
-    default: return {};  // `in/` changes with every push and says nothing that is queried
+    default: return {};  // Includes the push guard, which changes with every push and is never queried.
   }
   HANSA_TRY(const std::int64_t repository, intern_repo(parts.repository));
   deltas_.try_emplace(repository);
-  if (parts.kind == KeyKind::repo) return {};  // its row is there now; finish() notes that it was touched
+  if (parts.kind == KeyKind::delete_guard) return {};  // The row now exists, and finish() updates `touched`.
   if (parts.kind == KeyKind::tag) return tag(change, repository, parts.rest);
   HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
   if (parts.kind == KeyKind::link) return link(change, repository, digest);
@@ -35,126 +35,126 @@ Result<void> Applier::finish() {
 Result<void> Applier::manifest(const meta::Change& change, std::int64_t repository, const oci::Digest& digest) {
   if (change.deleted) return manifest_removed(repository, digest);
   HANSA_TRY(const ManifestRecord record, decode_manifest(change.now.value));
-  HANSA_TRY(const Replicator holder, ensure_holder(repository, digest, change.now.key, record));
-  const bool filling = change.now.mod < revision_;  // the view is being built from records that are there
+  HANSA_TRY(const ParentRow parent, ensure_parent(repository, digest, change.now.key, record));
+  const bool rebuilding = change.now.mod < revision_;  // The view is being built from existing records.
   HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET manifest_create=?2, manifest_mod=?3, "
                                              "lost=CASE WHEN ?4 THEN ?5 ELSE lost END WHERE id=?1"));
-  update.bind(1, holder.id).bind(2, signed_of(change.now.create)).bind(3, signed_of(change.now.mod));
-  update.bind(4, std::int64_t{filling}).bind(5, signed_of(revision_));
+  update.bind(1, parent.id).bind(2, signed_of(change.now.create)).bind(3, signed_of(change.now.mod));
+  update.bind(4, std::int64_t{rebuilding}).bind(5, signed_of(revision_));
   HANSA_CHECK(update.run());
-  if (holder.manifest_create != 0) return {};
+  if (parent.manifest_create != 0) return {};
   deltas_[repository].manifests += 1;
-  if (holder.subject == 0) return {};
-  return put_referrer(repository, holder.subject, digest, record.artifact_type);
+  if (parent.subject == 0) return {};
+  return put_referrer(repository, parent.subject, digest, record.artifact_type);
 }
 
 Result<void> Applier::manifest_removed(std::int64_t repository, const oci::Digest& digest) {
   HANSA_TRY(const std::int64_t id, find_digest(digest));
-  HANSA_TRY(Replicator holder, find_holder(repository, id));
-  if (holder.id == 0 || holder.manifest_create == 0) return {};
+  HANSA_TRY(ParentRow parent, find_parent(repository, id));
+  if (parent.id == 0 || parent.manifest_create == 0) return {};
   deltas_[repository].manifests -= 1;
-  holder.manifest_create = 0;
-  if (holder.subject != 0) HANSA_CHECK(drop_referrer(repository, holder.subject, digest));
-  // The tombstone comes first in key order, so references that are still needed are never dropped here.
-  if (holder.tombstone_mod == 0) return drop_holder(repository, id, holder);
+  parent.manifest_create = 0;
+  if (parent.subject != 0) HANSA_CHECK(drop_referrer(repository, parent.subject, digest));
+  // The tombstone's key sorts first and was already applied, so this never drops references that are still needed.
+  if (parent.tombstone_mod == 0) return drop_parent(repository, id, parent);
   HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET manifest_create=0, manifest_mod=0, lost=0 "
                                              "WHERE id=?1"));
-  update.bind(1, holder.id);
+  update.bind(1, parent.id);
   return update.run();
 }
 
 Result<void> Applier::tombstone(const meta::Change& change, std::int64_t repository, const oci::Digest& digest) {
-  Replicator holder;
-  Revision buried = 0;
+  ParentRow parent;
+  Revision deleted_revision = 0;
   if (change.deleted) {
     HANSA_TRY(const std::int64_t id, find_digest(digest));
-    HANSA_TRY(holder, find_holder(repository, id));
-    if (holder.id == 0 || holder.tombstone_mod == 0) return {};
+    HANSA_TRY(parent, find_parent(repository, id));
+    if (parent.id == 0 || parent.tombstone_mod == 0) return {};
     deltas_[repository].tombstones -= 1;
-    if (holder.manifest_create == 0) return drop_holder(repository, id, holder);
+    if (parent.manifest_create == 0) return drop_parent(repository, id, parent);
   } else {
     HANSA_TRY(const ManifestTombstone record, decode_tombstone(change.now.value));
     std::string manifest_key("manifest");
-    manifest_key.append(std::string_view(change.now.key).substr(std::string_view("grave").size()));
-    HANSA_TRY(holder, ensure_holder(repository, digest, manifest_key, record.was));
-    if (holder.tombstone_mod == 0) deltas_[repository].tombstones += 1;
-    buried = record.buried_at(change.now.mod);
+    manifest_key.append(std::string_view(change.now.key).substr(std::string_view("grave").size()));  // Stored name.
+    HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest));
+    if (parent.tombstone_mod == 0) deltas_[repository].tombstones += 1;
+    deleted_revision = record.deleted_at(change.now.mod);
   }
   HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET grave_mod=?2 WHERE id=?1"));
-  update.bind(1, holder.id).bind(2, signed_of(buried));
+  update.bind(1, parent.id).bind(2, signed_of(deleted_revision));
   return update.run();
 }
 
-Result<Applier::Replicator> Applier::find_holder(std::int64_t repository, std::int64_t digest) {
-  Replicator holder;
-  if (digest == 0) return holder;
+Result<Applier::ParentRow> Applier::find_parent(std::int64_t repository, std::int64_t digest) {
+  ParentRow parent;
+  if (digest == 0) return parent;
   HANSA_TRY(auto find,
             connection_.prepare("SELECT id, manifest_create, grave_mod, loaded, subject, media FROM catalog_holder "
                                 "WHERE digest=?1 AND repo=?2"));
   find.bind(1, digest).bind(2, repository);
   HANSA_TRY(const bool found, find.step());
-  if (!found) return holder;
-  holder.id = find.column_int(0);
-  holder.manifest_create = unsigned_of(find.column_int(1));
-  holder.tombstone_mod = unsigned_of(find.column_int(2));
-  holder.loaded = find.column_int(3) != 0;
-  holder.subject = find.column_int(4);
-  holder.media = find.column_int(5);
-  return holder;
+  if (!found) return parent;
+  parent.id = find.column_int(0);
+  parent.manifest_create = unsigned_of(find.column_int(1));
+  parent.tombstone_mod = unsigned_of(find.column_int(2));
+  parent.loaded = find.column_int(3) != 0;
+  parent.subject = find.column_int(4);
+  parent.media = find.column_int(5);
+  return parent;
 }
 
-Result<Applier::Replicator> Applier::ensure_holder(std::int64_t repository, const oci::Digest& digest,
-                                               const std::string& manifest_key, const ManifestRecord& record) {
+Result<Applier::ParentRow> Applier::ensure_parent(std::int64_t repository, const oci::Digest& digest,
+                                                  const std::string& manifest_key, const ManifestRecord& record) {
   HANSA_TRY(const std::int64_t id, intern_digest(digest));
-  HANSA_TRY(Replicator holder, find_holder(repository, id));
-  if (holder.id != 0) HANSA_CHECK(follow_type(repository, digest, record, holder));
-  if (holder.id != 0 && holder.loaded) return holder;  // same digest, same references
-  if (holder.id == 0) {
+  HANSA_TRY(ParentRow parent, find_parent(repository, id));
+  if (parent.id != 0) HANSA_CHECK(follow_type(repository, digest, record, parent));
+  if (parent.id != 0 && parent.loaded) return parent;  // The same digest has the same references.
+  if (parent.id == 0) {
     if (record.subject) {
-      HANSA_TRY(holder.subject, intern_digest(*record.subject));
+      HANSA_TRY(parent.subject, intern_digest(*record.subject));
     }
     HANSA_TRY(const std::int64_t media, intern_media(record.media_type));
     HANSA_TRY(auto insert,
               connection_.prepare("INSERT INTO catalog_holder(repo, digest, manifest_create, manifest_mod, grave_mod, "
                                   "lost, loaded, subject, is_index, media, size) "
                                   "VALUES(?1, ?2, 0, 0, 0, 0, 0, ?3, ?4, ?5, ?6)"));
-    insert.bind(1, repository).bind(2, id).bind(3, holder.subject);
+    insert.bind(1, repository).bind(2, id).bind(3, parent.subject);
     insert.bind(4, std::int64_t{record.kind == oci::ManifestKind::index}).bind(5, media);
     insert.bind(6, signed_of(record.size));
     HANSA_CHECK(insert.run());
-    holder.id = connection_.last_insert_id();
-    holder.loaded = false;
+    parent.id = connection_.last_insert_id();
+    parent.loaded = false;
     deltas_[repository].unloaded += 1;
   }
-  HANSA_TRY(holder.loaded, load(repository, holder.id, manifest_key, record));
-  return holder;
+  HANSA_TRY(parent.loaded, load(repository, parent.id, manifest_key, record));
+  return parent;
 }
 
-// The same bytes may be pushed again as another type, and only OCI's have a subject.
+// The same bytes can be pushed again with another media type, and only the OCI types have a subject.
 Result<void> Applier::follow_type(std::int64_t repository, const oci::Digest& digest, const ManifestRecord& record,
-                                  Replicator& holder) {
+                                  ParentRow& parent) {
   HANSA_TRY(const std::int64_t media, intern_media(record.media_type));
   std::int64_t subject = 0;
   if (record.subject) {
     HANSA_TRY(subject, intern_digest(*record.subject));
   }
-  if (holder.media == media && holder.subject == subject) return {};
-  const bool listed = holder.manifest_create != 0;
-  if (holder.subject != 0) {
-    maybe_free_.insert(holder.subject);
-    if (listed) HANSA_CHECK(drop_referrer(repository, holder.subject, digest));
+  if (parent.media == media && parent.subject == subject) return {};
+  const bool listed = parent.manifest_create != 0;
+  if (parent.subject != 0) {
+    maybe_free_.insert(parent.subject);
+    if (listed) HANSA_CHECK(drop_referrer(repository, parent.subject, digest));
   }
   if (listed && subject != 0) HANSA_CHECK(put_referrer(repository, subject, digest, record.artifact_type));
-  holder.media = media;
-  holder.subject = subject;
+  parent.media = media;
+  parent.subject = subject;
   HANSA_TRY(auto update,
             connection_.prepare("UPDATE catalog_holder SET subject=?2, is_index=?3, media=?4 WHERE id=?1"));
-  update.bind(1, holder.id).bind(2, subject).bind(3, std::int64_t{record.kind == oci::ManifestKind::index});
+  update.bind(1, parent.id).bind(2, subject).bind(3, std::int64_t{record.kind == oci::ManifestKind::index});
   update.bind(4, media);
   return update.run();
 }
 
-Result<bool> Applier::load(std::int64_t repository, std::int64_t holder, const std::string& manifest_key,
+Result<bool> Applier::load(std::int64_t repository, std::int64_t parent, const std::string& manifest_key,
                            const ManifestRecord& record) {
   std::vector<ReferenceItem> from_body;
   if (record.details_in_body) {
@@ -163,44 +163,44 @@ Result<bool> Applier::load(std::int64_t repository, std::int64_t holder, const s
     from_body = references_of(*manifest);
   }
   for (const ReferenceItem& item : record.details_in_body ? from_body : record.references) {
-    HANSA_CHECK(insert_reference(repository, holder, item));
+    HANSA_CHECK(insert_reference(repository, parent, item));
   }
   HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET loaded=1 WHERE id=?1"));
-  update.bind(1, holder);
+  update.bind(1, parent);
   HANSA_CHECK(update.run());
   deltas_[repository].unloaded -= 1;
   return true;
 }
 
-Result<void> Applier::insert_reference(std::int64_t repository, std::int64_t holder, const ReferenceItem& item) {
+Result<void> Applier::insert_reference(std::int64_t repository, std::int64_t parent, const ReferenceItem& item) {
   HANSA_TRY(const std::int64_t digest, intern_digest(item.descriptor.digest));
   HANSA_TRY(const std::int64_t media, intern_media(item.descriptor.media_type));
   HANSA_TRY(auto insert,
             connection_.prepare("INSERT OR REPLACE INTO catalog_ref(digest, repo, holder, kind, size, media) "
                                 "VALUES(?1, ?2, ?3, ?4, ?5, ?6)"));
-  insert.bind(1, digest).bind(2, repository).bind(3, holder);
+  insert.bind(1, digest).bind(2, repository).bind(3, parent);
   insert.bind(4, static_cast<std::int64_t>(item.kind)).bind(5, signed_of(item.descriptor.size)).bind(6, media);
   return insert.run();
 }
 
-Result<void> Applier::drop_holder(std::int64_t repository, std::int64_t digest, const Replicator& holder) {
+Result<void> Applier::drop_parent(std::int64_t repository, std::int64_t digest, const ParentRow& parent) {
   {
-    HANSA_TRY(auto named, connection_.prepare("SELECT digest FROM catalog_ref WHERE holder=?1"));
-    named.bind(1, holder.id);
+    HANSA_TRY(auto referenced, connection_.prepare("SELECT digest FROM catalog_ref WHERE holder=?1"));
+    referenced.bind(1, parent.id);
     while (true) {
-      HANSA_TRY(const bool row, named.step());
+      HANSA_TRY(const bool row, referenced.step());
       if (!row) break;
-      maybe_free_.insert(named.column_int(0));
+      maybe_free_.insert(referenced.column_int(0));
     }
   }
   maybe_free_.insert(digest);
-  if (holder.subject != 0) maybe_free_.insert(holder.subject);
-  if (!holder.loaded) deltas_[repository].unloaded -= 1;
+  if (parent.subject != 0) maybe_free_.insert(parent.subject);
+  if (!parent.loaded) deltas_[repository].unloaded -= 1;
   HANSA_TRY(auto references, connection_.prepare("DELETE FROM catalog_ref WHERE holder=?1"));
-  references.bind(1, holder.id);
+  references.bind(1, parent.id);
   HANSA_CHECK(references.run());
   HANSA_TRY(auto row, connection_.prepare("DELETE FROM catalog_holder WHERE id=?1"));
-  row.bind(1, holder.id);
+  row.bind(1, parent.id);
   return row.run();
 }
 
@@ -253,7 +253,7 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
   return tag_lost(repository, old_digest, old_mod);
 }
 
-// A visible tag no longer names the manifest: its age counts from now (H6).
+// Restarts the manifest's age if the tag that it lost was visible (H6).
 Result<void> Applier::tag_lost(std::int64_t repository, std::int64_t digest, Revision tag_mod) {
   maybe_free_.insert(digest);
   HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET lost=?4 WHERE digest=?1 AND repo=?2 AND "

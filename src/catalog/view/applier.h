@@ -1,4 +1,4 @@
-// Applier: carries one ChangeSet into the view's tables (see View). Lives for one apply(), on the store's writer.
+// Applies one ChangeSet to the view's tables (see View). An Applier lives for one View::apply() call.
 #pragma once
 
 #include <functional>
@@ -14,24 +14,25 @@ namespace hansa::catalog {
 
 class Applier {
  public:
-  // Finds references supplied beside the commit, by key of the manifest record; null: none.
+  // Returns the manifest supplied for a manifest key (View::supply()), or null.
   using Supplied = std::function<std::shared_ptr<const oci::Manifest>(const std::string& manifest_key)>;
   Applier(meta::sqlite::Connection& connection, Revision revision, Supplied supplied)
       : connection_(connection), revision_(revision), supplied_(std::move(supplied)) {}
 
   Result<void> change(const meta::Change& change);
-  // Writes the counters and frees digests that nothing names any more.
+  // Updates the counters and deletes interned digests that are no longer used.
   Result<void> finish();
 
  private:
-  struct Delta {  // of one repository
+  struct Delta {  // Counter changes of one repository.
     std::int64_t manifests = 0;
     std::int64_t tags = 0;
     std::int64_t links = 0;
     std::int64_t tombstones = 0;
     std::int64_t unloaded = 0;
   };
-  struct Replicator {
+  // A manifest, its tombstone, or both.
+  struct ParentRow {
     std::int64_t id = 0;
     Revision manifest_create = 0;
     Revision tombstone_mod = 0;
@@ -50,15 +51,16 @@ class Applier {
   Result<std::int64_t> intern_repo(std::string_view name);
   Result<std::int64_t> intern_digest(const oci::Digest& digest);
   Result<std::int64_t> intern_media(std::string_view name);
-  Result<std::int64_t> find_digest(const oci::Digest& digest);         // 0: none
-  Result<Replicator> find_holder(std::int64_t repo, std::int64_t digest);  // id 0: none
-  Result<Replicator> ensure_holder(std::int64_t repo, const oci::Digest& digest, const std::string& manifest_key,
-                               const ManifestRecord& record);
-  Result<void> follow_type(std::int64_t repo, const oci::Digest& digest, const ManifestRecord& record, Replicator& holder);
-  Result<bool> load(std::int64_t repo, std::int64_t holder, const std::string& manifest_key,
+  Result<std::int64_t> find_digest(const oci::Digest& digest);            // Returns 0 if absent.
+  Result<ParentRow> find_parent(std::int64_t repo, std::int64_t digest);  // The id is 0 if absent.
+  Result<ParentRow> ensure_parent(std::int64_t repo, const oci::Digest& digest, const std::string& manifest_key,
+                                  const ManifestRecord& record);
+  Result<void> follow_type(std::int64_t repo, const oci::Digest& digest, const ManifestRecord& record,
+                           ParentRow& parent);
+  Result<bool> load(std::int64_t repo, std::int64_t parent, const std::string& manifest_key,
                     const ManifestRecord& record);
-  Result<void> insert_reference(std::int64_t repo, std::int64_t holder, const ReferenceItem& item);
-  Result<void> drop_holder(std::int64_t repo, std::int64_t digest, const Replicator& holder);
+  Result<void> insert_reference(std::int64_t repo, std::int64_t parent, const ReferenceItem& item);
+  Result<void> drop_parent(std::int64_t repo, std::int64_t digest, const ParentRow& parent);
   Result<void> flush(std::int64_t repo, const Delta& delta);
   Result<void> release(std::int64_t digest);
   Result<void> put_referrer(std::int64_t repo, std::int64_t subject, const oci::Digest& digest,
@@ -68,9 +70,9 @@ class Applier {
   meta::sqlite::Connection& connection_;
   Revision revision_;
   Supplied supplied_;
-  std::map<std::int64_t, Delta> deltas_;  // every repository touched
-  std::set<std::int64_t> maybe_free_;     // digests that lost a name
-  std::string last_repo_;                 // one change set mostly concerns one repository
+  std::map<std::int64_t, Delta> deltas_;  // Has an entry for every repository that changed.
+  std::set<std::int64_t> maybe_free_;     // Digests that lost a reference.
+  std::string last_repo_;                 // Cached because a change set usually affects one repository.
   std::int64_t last_repo_id_ = 0;
 };
 

@@ -1,4 +1,4 @@
-// Small helpers that the view's writer and its queries share: digests as sortable blobs, integers as SQLite's.
+// Conversions of digests and integers to and from their SQLite representation.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace hansa::catalog {
 
-// Algorithm byte + hash: sorts as the digest's text does, in half the bytes.
+// Returns an algorithm byte followed by the hash. This sorts like the digest's text and is half the size.
 inline std::string digest_blob(const oci::Digest& digest) {
   std::string blob(1, static_cast<char>(digest.algorithm()));
   blob.append(as_text(digest.hash()));

@@ -1,4 +1,4 @@
-// The catalog's tables in a copy that was loaded anew against those in one that followed every change.
+// Compares the tables of a reloaded replica with those of a replica that applied every change.
 #include "meta/sqlite/replica.h"
 
 #include <gtest/gtest.h>
@@ -9,14 +9,14 @@
 namespace hansa::catalog {
 namespace {
 
-using testing::Fixture;
 using testing::digest;
+using testing::Fixture;
 using testing::Model;
 using testing::name;
 
-// A copy on a disk of its own.
-struct Copy {
-  explicit Copy(Fixture& fixture, const std::string& file) {
+// A replica in its own database file.
+struct TestReplica {
+  explicit TestReplica(Fixture& fixture, const std::string& file) {
     meta::sqlite::DatabaseOptions options;
     options.path = "/data/" + file;
     replica = meta::sqlite::Replica::open(fixture.disk, fixture.clock, fixture.log, options, {&view}).value();
@@ -25,8 +25,8 @@ struct Copy {
   std::unique_ptr<meta::sqlite::Replica> replica;
 };
 
-// All rows of a query, in its order.
-std::string rows(Copy& copy, std::string_view sql, int columns) {
+// Returns all rows of a query as text.
+std::string rows(TestReplica& copy, std::string_view sql, int columns) {
   std::string all;
   const auto read = copy.replica->read().value();
   auto statement = read->connection().prepare(sql).value();
@@ -40,38 +40,38 @@ std::string rows(Copy& copy, std::string_view sql, int columns) {
   return all;
 }
 
-// The tables with names in place of interned numbers; `lost` and `touched` depend on when a copy learned of things.
-std::string tables(Copy& copy) {
+// Dumps the tables with interned ids resolved. Omits `lost` and `touched`, which depend on when a replica was loaded.
+std::string tables(TestReplica& copy) {
   constexpr std::string_view digest_of = "(SELECT hex(name) FROM catalog_digest WHERE id=";
-  const auto named = [digest_of](std::string_view column) {
+  const auto resolved = [digest_of](std::string_view column) {
     return "ifnull(" + std::string(digest_of) + std::string(column) + "),'-')";
   };
   std::string all =
       rows(copy, "SELECT name, manifests, tags, links, graves, unloaded FROM catalog_repo ORDER BY name", 6);
   all += rows(copy, "SELECT * FROM catalog_total", 4);
   all += rows(copy,
-              "SELECT r.name, " + named("h.digest") + ", manifest_create, manifest_mod, grave_mod, loaded, " +
-                  named("h.subject") +
+              "SELECT r.name, " + resolved("h.digest") + ", manifest_create, manifest_mod, grave_mod, loaded, " +
+                  resolved("h.subject") +
                   ", is_index, size FROM catalog_holder h JOIN catalog_repo r ON r.id=h.repo "
                   "ORDER BY 1, 2",
               9);
   all += rows(copy,
-              "SELECT r.name, " + named("f.digest") + ", " + named("h.digest") +
+              "SELECT r.name, " + resolved("f.digest") + ", " + resolved("h.digest") +
                   ", kind, f.size FROM catalog_ref f JOIN "
                   "catalog_repo r ON r.id=f.repo JOIN catalog_holder h ON h.id=f.holder ORDER BY 1, 2, 3, 4",
               5);
   all += rows(copy,
-              "SELECT r.name, " + named("f.subject") +
+              "SELECT r.name, " + resolved("f.subject") +
                   ", hex(f.name), artifact_type FROM catalog_referrer f JOIN "
                   "catalog_repo r ON r.id=f.repo ORDER BY 1, 2, 3",
               4);
   all += rows(copy,
-              "SELECT r.name, t.name, " + named("t.digest") +
+              "SELECT r.name, t.name, " + resolved("t.digest") +
                   ", mod FROM catalog_tag t JOIN catalog_repo r ON "
                   "r.id=t.repo ORDER BY 1, 2",
               4);
   all += rows(copy,
-              "SELECT r.name, " + named("l.digest") +
+              "SELECT r.name, " + resolved("l.digest") +
                   ", mod, size, gone FROM catalog_link l JOIN catalog_repo r ON "
                   "r.id=l.repo ORDER BY 1, 2",
               5);
@@ -83,7 +83,7 @@ void step(Fixture& fixture, Model& model, sim::SimRandom& random) {
   const std::string content = model.draw_blob(random);
   const std::string id = model.draw_manifest(random);
   const std::string tag = model.draw_tag(random);
-  // Refusals are part of it.
+  // Rejected operations are expected.
   const auto submit = [&fixture](const Planner& planner) { (void)fixture.submit(planner).has_value(); };
   switch (random.below(9)) {
     case 0:
@@ -101,7 +101,7 @@ void step(Fixture& fixture, Model& model, sim::SimRandom& random) {
   }
 }
 
-Revision load(Copy& copy, Fixture& fixture, std::size_t page_size) {
+Revision load(TestReplica& copy, Fixture& fixture, std::size_t page_size) {
   const auto now = fixture.store->snapshot().value();
   EXPECT_TRUE(copy.replica->begin_load());
   std::string after;
@@ -115,14 +115,14 @@ Revision load(Copy& copy, Fixture& fixture, std::size_t page_size) {
   return now->revision();
 }
 
-TEST(CatalogCopy, LoadedAnewItHasTheTablesOfOneThatFollowedEveryChange) {
+TEST(CatalogCopy, ReloadedReplicaMatchesIncrementalReplica) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     Fixture fixture;
     Model model;
     sim::SimRandom random(seed);
-    Copy following(fixture, "following.db");
-    Copy loaded(fixture, "loaded.db");
+    TestReplica following(fixture, "following.db");
+    TestReplica loaded(fixture, "loaded.db");
     const auto feed = [&following](const meta::ChangeSet& changes) {
       EXPECT_TRUE(following.replica->apply(std::span(&changes, 1)));
     };
@@ -134,14 +134,15 @@ TEST(CatalogCopy, LoadedAnewItHasTheTablesOfOneThatFollowedEveryChange) {
       ASSERT_EQ(tables(loaded), tables(following));
       EXPECT_EQ(loaded.replica->sums({}).value().sums, following.replica->sums({}).value().sums);
     }
-    EXPECT_NE(rows(following, "SELECT 1 FROM catalog_holder WHERE grave_mod>0", 1), "") << "this seed shows too little";
+    EXPECT_NE(rows(following, "SELECT 1 FROM catalog_holder WHERE grave_mod>0", 1), "this seed created no tombstone")
+        << "this seed shows too little";
   }
 }
 
-// When a tag went while the copy was away, no record says: the pages that lack it are older than its end.
-TEST(CatalogCopy, LoadedAnewAManifestsAgeBeginsAtTheLoading) {
+// No record shows when a tag was deleted while the replica was not following, so the age must start at the reload.
+TEST(CatalogCopy, ReloadRestartsManifestAges) {
   Fixture fixture;
-  Copy copy(fixture, "copy.db");
+  TestReplica copy(fixture, "copy.db");
   fixture.link("app", "layer");
   fixture.put("app", "m", testing::image({"layer"}), {"t"});
   load(copy, fixture, 1);

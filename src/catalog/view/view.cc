@@ -7,8 +7,8 @@ namespace hansa::catalog {
 
 namespace {
 
-// Tables of pairs of integers are WITHOUT ROWID: the primary key is the table. Statistics are not kept, so every query
-// names columns in the order of one of these keys.
+// Tables with composite keys are WITHOUT ROWID, so the primary key is the table. SQLite keeps no statistics here, so
+// every query must constrain columns in the order of one of these keys.
 constexpr std::string_view schema = R"sql(
 DROP TABLE IF EXISTS catalog_repo;
 DROP TABLE IF EXISTS catalog_digest;
@@ -57,14 +57,14 @@ Result<void> View::create(meta::sqlite::Connection& connection) {
 Result<void> View::apply(meta::sqlite::Connection& connection, const meta::ChangeSet& changes) {
   for (const meta::Change& change : changes.changes) {
     const auto repository = split_key(change.now.key).repository;
-    if (!repository.empty()) changes_.mark(repository, changes.revision);
+    if (!repository.empty()) changes_.record(repository, changes.revision);
   }
   Applier applier(connection, changes.revision, [this](const std::string& key) { return supplied(key); });
   for (const meta::Change& change : changes.changes) HANSA_CHECK(applier.change(change));
   return applier.finish();
 }
 
-// A tag may have come to a manifest and gone again unseen.
+// A manifest may have been tagged and untagged during the missing history.
 Result<void> View::history_lost(meta::sqlite::Connection& connection, meta::Revision revision) {
   HANSA_TRY(auto update, connection.prepare("UPDATE catalog_holder SET lost=?1 WHERE manifest_create>0"));
   return update.bind(1, static_cast<std::int64_t>(revision)).run();
@@ -91,7 +91,7 @@ std::shared_ptr<const oci::Manifest> View::supplied(const std::string& key) {
 void View::release(const std::string& key) {
   const MutexLock lock(mutex_);
   const auto found = supplied_.find(key);
-  HANSA_ASSERT(found != supplied_.end(), "references are withdrawn by whoever supplied them");
+  HANSA_ASSERT(found != supplied_.end(), "released references that were not supplied");
   found->second.users -= 1;
   if (found->second.users == 0) supplied_.erase(found);
 }

@@ -1,23 +1,29 @@
-// View: the catalog's records as SQLite tables with the indexes that its queries need. It is a projection: applied in
-// the transaction that writes the records, dropped and filled anew when its schema version moves. Digests, repository
-// names and media types are interned to integers. One change costs the size of its own record, never of a repository.
+// The view stores the catalog's records in SQLite tables, with the indexes that Snapshot needs. It is updated in the
+// transaction that writes the records, and is rebuilt from them when its schema version changes. Digests, repository
+// names and media types are interned as integers. The cost of a change depends only on the size of its record.
 //
-//   catalog_repo(id, name, ...)         counters per repository; `touched`: revision of its last change
-//   catalog_digest(id, name)            name = algorithm byte + hash: sorts as the text does
-//   catalog_media(id, name)
-//   catalog_holder(id, repo, digest..)  one row per manifest or tombstone: create and mod of both, subject, `lost`,
-//   `loaded` catalog_ref(digest, repo, holder, kind, size, media) catalog_referrer(repo, subject, name, artifact_type)
-//   existing manifests only, in digest order catalog_tag(repo, name, digest, mod) catalog_link(digest, repo, mod, size,
-//   gone) catalog_total                       counters of everything
+// clang-format off
+//   catalog_repo(id, name, ...)                    counters per repository; `touched` is its last revision
+//   catalog_digest(id, name)                       `name` is an algorithm byte and the hash, and sorts like the text
+//   catalog_media(id, name)                        media types
+//   catalog_holder(id, repo, digest, ...)          one row per parent, which is a manifest, its tombstone or both:
+//                                                  their revisions, the subject, `lost` and `loaded`
+//   catalog_ref(digest, repo, ..., kind, size)     one row per reference from a parent
+//   catalog_referrer(repo, subject, name, ...)     existing manifests that have a subject, in digest order
+//   catalog_tag(repo, name, digest, mod)           tags, including invisible ones
+//   catalog_link(digest, repo, mod, size, gone)    blob links
+//   catalog_total(...)                             counters for the whole registry
+// clang-format on
 //
-// A manifest and its tombstone share one set of references (same digest, same content). References too large for the record
-// are supplied beside the commit (supply()); a holder whose references are not there is *unloaded*, and of its
-// repository only old tombstones are swept until they are: see Snapshot::unloaded and plan_load_references.
+// A manifest and its tombstone share one set of references. References that are too large for the record are passed to
+// the view through supply(). A parent whose references are missing is "unloaded". Until it is loaded, only old
+// tombstones are swept from its repository (see Snapshot::unloaded() and plan_load_references()).
 //
-// `lost` is the revision at which a manifest lost a visible tag; after a fill, or when a copy was loaded anew, it is
-// the revision of that: ages only ever start later than the truth (H6).
+// `lost` is the revision at which a manifest last lost a visible tag. A rebuild or reload sets it to the current
+// revision, so that an age is never overestimated (H6).
 //
-// Thread rule: apply() on the store's writer; supply() from any thread. Outlives the store that it is given to.
+// Thread safety: apply() runs on the store's writer thread; supply() may be called from any thread. The view must
+// outlive the store.
 #pragma once
 
 #include <map>
@@ -25,10 +31,10 @@
 #include <string>
 #include <utility>
 
+#include "base/mutex.h"
 #include "catalog/query/changes.h"
 #include "catalog/records/records.h"
 #include "meta/sqlite/database.h"
-#include "base/mutex.h"
 
 namespace hansa::catalog {
 
@@ -40,7 +46,7 @@ class View final : public meta::sqlite::Projection {
   Result<void> apply(meta::sqlite::Connection& connection, const meta::ChangeSet& changes) override;
   Result<void> history_lost(meta::sqlite::Connection& connection, meta::Revision revision) override;
 
-  // Holds the references of one manifest ready for the commit that puts its record; drop it when that is settled.
+  // Keeps a manifest's references available to the commit that writes its record. Destroy it once the outcome is known.
   class Supply {
    public:
     Supply() = default;
@@ -68,7 +74,8 @@ class View final : public meta::sqlite::Projection {
 
   Changes changes_;
   Mutex mutex_;
-  std::map<std::string, Supplied> supplied_;  // by key of the manifest record
+  // By manifest key.
+  std::map<std::string, Supplied> supplied_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::catalog

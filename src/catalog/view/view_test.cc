@@ -1,5 +1,4 @@
-// The view against what it is derived from: references beside the commit, rebuilding, and random operations against a
-// plain model.
+// Tests of the view: supplied references, rebuilds, and random operations compared with a simple model.
 #include "catalog/view/view.h"
 
 #include <gtest/gtest.h>
@@ -10,8 +9,8 @@
 namespace hansa::catalog {
 namespace {
 
-using testing::Fixture;
 using testing::digest;
+using testing::Fixture;
 using testing::image;
 using testing::index;
 using testing::Model;
@@ -27,21 +26,21 @@ std::shared_ptr<oci::Manifest> large_image(Fixture& fixture) {
   return image(layers);
 }
 
-// References over 32 KiB are not in the record, but in the view all the same (H15).
-TEST(View, LargeManifestsHoldTheirBlobs) {
+// References over 32 KiB are omitted from the record but must still be in the view (H15).
+TEST(View, LargeManifestsProtectTheirBlobs) {
   Fixture fixture;
   const auto large = large_image(fixture);
   fixture.put("app", "large", large, {"v"});
   EXPECT_TRUE(fixture.now().manifest_record(name("app"), digest("large")).value()->record.details_in_body);
-  EXPECT_TRUE(fixture.now().blob(name("app"), digest("layer 599")).value()->held);
+  EXPECT_TRUE(fixture.now().blob(name("app"), digest("layer 599")).value()->referenced);
   EXPECT_EQ(fixture.refusal(fixture.deleting_blob("app", "layer 599")), ErrorCode::referenced);
   EXPECT_TRUE(fixture.now().unloaded(10)->empty());
-  fixture.must(fixture.deleting_manifest("app", "large"));  // its tombstone needs no body: the references are the same
+  fixture.must(fixture.deleting_manifest("app", "large"));  // The tombstone reuses the loaded references.
   EXPECT_TRUE(fixture.now().unloaded(10)->empty());
   fixture.must(fixture.deleting_blob("app", "layer 599"));
-  EXPECT_TRUE(fixture.now().named_anywhere(digest("layer 599")).value());
+  EXPECT_TRUE(fixture.now().is_referenced(digest("layer 599")).value());
   fixture.close();
-  fixture.open();  // a restart keeps them
+  fixture.open();  // They survive a restart.
   EXPECT_TRUE(fixture.now().unloaded(10)->empty());
 }
 
@@ -50,14 +49,14 @@ TEST(View, AfterARebuildOnlyOldTombstonesAreSweptUntilTheBodiesAreRead) {
   fixture.link("app", "stray");
   const auto large = large_image(fixture);
   fixture.put("app", "large", large, {"v"});
-  fixture.put("app", "buried", large);
-  fixture.must(fixture.deleting_manifest("app", "buried"));
+  fixture.put("app", "deleted", large);
+  fixture.must(fixture.deleting_manifest("app", "deleted"));
   fixture.tick(10);
   EXPECT_EQ(fixture.candidates("app").size(), 2u);
   fixture.close();
   fixture.open(2);
-  EXPECT_EQ(fixture.candidates("app"), (std::vector{SweepItem{SweepKind::tombstone, digest("buried"), {}}}));
-  EXPECT_TRUE(fixture.now().named_anywhere(digest("whatever")).value());
+  EXPECT_EQ(fixture.candidates("app"), (std::vector{SweepItem{SweepKind::tombstone, digest("deleted"), {}}}));
+  EXPECT_TRUE(fixture.now().is_referenced(digest("whatever")).value());
   EXPECT_EQ(fixture.refusal(fixture.deleting_blob("app", "layer 3")), ErrorCode::unavailable);
   const auto unloaded = fixture.now().unloaded(10).value();
   ASSERT_EQ(unloaded.size(), 2u);
@@ -66,22 +65,22 @@ TEST(View, AfterARebuildOnlyOldTombstonesAreSweptUntilTheBodiesAreRead) {
     fixture.must([&](const Planning& p) { return plan_load_references(p, entry.repository, entry.digest, large); });
   }
   EXPECT_TRUE(fixture.now().unloaded(10)->empty());
-  EXPECT_TRUE(fixture.now().blob(name("app"), digest("layer 3")).value()->held);
-  EXPECT_EQ(fixture.candidates("app").size(), 2u);  // as before: a tombstone that is put again is no younger
+  EXPECT_TRUE(fixture.now().blob(name("app"), digest("layer 3")).value()->referenced);
+  EXPECT_EQ(fixture.candidates("app").size(), 2u);  // Rewriting a tombstone does not reset its age.
   const auto again =
       fixture.submit([&](const Planning& p) { return plan_load_references(p, name("app"), digest("large"), large); });
   ASSERT_TRUE(again);
   EXPECT_FALSE(again->changed);
 }
 
-// Reading what a deleted manifest held puts its tombstone again, which must not outrank a later delete of a blob (H14).
-TEST(View, ABlobDeletedAfterItsManifestStaysSoWhenTheTombstoneIsRead) {
+// Loading a tombstone's references rewrites it, which must not override a later blob delete (H14).
+TEST(View, LoadingTombstoneDoesNotUndoLaterBlobDelete) {
   Fixture fixture;
   const auto large = large_image(fixture);
   fixture.put("app", "large", large);
   fixture.must(fixture.deleting_manifest("app", "large"));
   fixture.must(fixture.deleting_blob("app", "layer 3"));
-  for (const int version : {2, 3}) {  // read twice
+  for (const int version : {2, 3}) {  // Load it twice.
     fixture.close();
     fixture.open(version);
     fixture.must([&](const Planning& p) { return plan_load_references(p, name("app"), digest("large"), large); });
@@ -90,8 +89,8 @@ TEST(View, ABlobDeletedAfterItsManifestStaysSoWhenTheTombstoneIsRead) {
   }
 }
 
-// What it held is protected by its tombstone for a grace time, though nobody knows what that was (H15).
-TEST(View, AManifestWhoseBodyIsLostCanBeDeletedAndThenHoldsNothingUp) {
+// Its unknown references stay protected by the tombstone for one grace period (H15).
+TEST(View, DeletingManifestWithLostBodyUnblocksSweep) {
   Fixture fixture;
   const auto large = large_image(fixture);
   fixture.link("app", "other");
@@ -99,20 +98,20 @@ TEST(View, AManifestWhoseBodyIsLostCanBeDeletedAndThenHoldsNothingUp) {
   fixture.put("app", "small", image({"other"}));
   fixture.close();
   fixture.open(2);
-  fixture.must(fixture.deleting_manifest("app", "small"));  // no image lists it
+  fixture.must(fixture.deleting_manifest("app", "small"));  // The unloaded manifest is not an index.
   EXPECT_EQ(fixture.refusal(fixture.deleting_blob("app", "other")), ErrorCode::unavailable);
   fixture.must(fixture.deleting_manifest("app", "lost"));
   fixture.must(fixture.deleting_blob("app", "other"));
   fixture.tick(9);
   EXPECT_TRUE(fixture.candidates("app").empty());
-  EXPECT_TRUE(fixture.now().named_anywhere(digest("whatever")).value());
+  EXPECT_TRUE(fixture.now().is_referenced(digest("whatever")).value());
   fixture.tick(1);
-  EXPECT_EQ(fixture.sweep("app"), 2u);  // the tombstones
-  EXPECT_FALSE(fixture.now().named_anywhere(digest("whatever")).value());
-  EXPECT_EQ(fixture.sweep("app"), 601u);  // what they held
+  EXPECT_EQ(fixture.sweep("app"), 2u);  // The tombstones.
+  EXPECT_FALSE(fixture.now().is_referenced(digest("whatever")).value());
+  EXPECT_EQ(fixture.sweep("app"), 601u);  // The blobs that they referenced.
 }
 
-TEST(View, AnIndexThatIsNotReadMayListAnyManifestButItself) {
+TEST(View, UnloadedIndexBlocksDeletesOfOtherManifests) {
   Fixture fixture;
   auto list = index({"child"});
   list->annotations["note"] = std::string(max_record_details + 1, 'n');
@@ -128,8 +127,8 @@ TEST(View, AnIndexThatIsNotReadMayListAnyManifestButItself) {
   fixture.must(fixture.deleting_manifest("app", "idx"));
 }
 
-// Docker's type knows no subject, so its push makes no referrer; OCI's push of the same bytes does.
-TEST(View, AManifestIsOfTheTypeThatItWasPushedAsLast) {
+// The Docker media type has no subject, so the same bytes are a referrer only when pushed with the OCI type.
+TEST(View, ManifestHasMediaTypeOfLatestPush) {
   Fixture fixture;
   const auto part = [](std::string_view type, std::string_view content) {
     return R"({"mediaType":")" + std::string(type) + R"(","digest":")" + digest(content).text() + R"(","size":)" +
@@ -149,23 +148,23 @@ TEST(View, AManifestIsOfTheTypeThatItWasPushedAsLast) {
   };
   push("app", oci::media_type::docker_manifest);
   push("app", oci::media_type::image_manifest);
-  push("buried", oci::media_type::docker_manifest);
-  fixture.must(fixture.deleting_manifest("buried", body));
-  push("buried", oci::media_type::image_manifest);
+  push("deleted", oci::media_type::docker_manifest);
+  fixture.must(fixture.deleting_manifest("deleted", body));
+  push("deleted", oci::media_type::image_manifest);
   push("back", oci::media_type::image_manifest);
   push("back", oci::media_type::docker_manifest);
   const auto expect_all = [&] {
     expect("app", oci::media_type::image_manifest, 1);
-    expect("buried", oci::media_type::image_manifest, 1);
+    expect("deleted", oci::media_type::image_manifest, 1);
     expect("back", oci::media_type::docker_manifest, 0);
   };
   expect_all();
   fixture.close();
-  fixture.open(2);  // a view that is built anew from the records answers the same
+  fixture.open(2);  // A rebuilt view gives the same results.
   expect_all();
 }
 
-// What an operator asks, over all that the model ever named.
+// Returns the results of many queries, for every id in the model, as text.
 std::string answers(Fixture& fixture, const Model& model) {
   std::string all;
   Snapshot view = fixture.now();
@@ -182,7 +181,7 @@ std::string answers(Fixture& fixture, const Model& model) {
       all += ' ';
       yes(view.satisfies_push(n, d));
       yes(view.is_child(n, d));
-      yes(view.manifest_held(n, d));
+      yes(view.is_manifest_retained(n, d));
       const auto present = view.blob(n, d).value();
       all += present ? std::to_string(present->size) + present->media_type.substr(0, 1) : "-";
       const auto manifest = view.manifest(n, d).value();
@@ -194,14 +193,14 @@ std::string answers(Fixture& fixture, const Model& model) {
     for (const auto& text : view.list_tags(n, "", 100)->names) all += " " + text;
   }
   for (const auto& text : view.list_repositories("", 100)->names) all += " " + text;
-  for (const std::string& id : model.all_ids()) yes(view.named_anywhere(digest(id)));
+  for (const std::string& id : model.all_ids()) yes(view.is_referenced(digest(id)));
   const auto totals = view.totals().value();
   all += " " + std::to_string(totals.repositories) + "," + std::to_string(totals.manifests) + "," +
          std::to_string(totals.tags) + "," + std::to_string(totals.links);
   return all;
 }
 
-// One random operation on both; they must agree on whether it is allowed.
+// Applies one random operation to the catalog and the model, which must agree on whether it is allowed.
 void step(Fixture& fixture, Model& model, sim::SimRandom& random) {
   const std::string repository = model.draw_repository(random);
   const std::string content = model.draw_blob(random);
@@ -217,7 +216,8 @@ void step(Fixture& fixture, Model& model, sim::SimRandom& random) {
     case 1: model.link(repository, content); return fixture.link(repository, content);
     case 2:
     case 3:
-    case 4: return agree("put", model.put(repository, id, tag), fixture.putting(repository, id, model.manifest(id), {tag}));
+    case 4:
+      return agree("put", model.put(repository, id, tag), fixture.putting(repository, id, model.manifest(id), {tag}));
     case 5: {
       const std::string from = model.draw_repository(random);
       return agree("mount", model.mount(repository, from, content), fixture.mounting(repository, from, content));
@@ -225,7 +225,8 @@ void step(Fixture& fixture, Model& model, sim::SimRandom& random) {
     case 6: return agree("delete tag", model.delete_tag(repository, tag), fixture.deleting_tag(repository, tag));
     case 7:
       return agree("delete manifest", model.delete_manifest(repository, id), fixture.deleting_manifest(repository, id));
-    case 8: return agree("delete blob", model.delete_blob(repository, content), fixture.deleting_blob(repository, content));
+    case 8:
+      return agree("delete blob", model.delete_blob(repository, content), fixture.deleting_blob(repository, content));
     default:
       if (!random.one_in(3)) {
         model.tick();
@@ -247,7 +248,7 @@ void compare(Fixture& fixture, const Model& model) {
     EXPECT_EQ(view.list_tags(n, "", 100)->names, model.tags(repository)) << repository;
   }
   for (const std::string& id : model.all_ids()) {
-    EXPECT_EQ(view.named_anywhere(digest(id)).value(), model.named(id)) << id;
+    EXPECT_EQ(view.is_referenced(digest(id)).value(), model.is_referenced(id)) << id;
   }
 }
 
@@ -263,7 +264,7 @@ TEST(View, RandomOperationsAgreeWithThePlainModel) {
       if (i % 10 == 0) compare(fixture, model);
     }
     compare(fixture, model);
-    EXPECT_GT(model.swept(), 0u) << "the sweeps of this seed found nothing: it shows too little";
+    EXPECT_GT(model.swept(), 0u) << "this seed swept nothing, so it tests too little";
     // Rebuilding the tables from the records gives the same answers.
     const std::string before = answers(fixture, model);
     fixture.close();

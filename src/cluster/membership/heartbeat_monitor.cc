@@ -19,64 +19,65 @@ void HeartbeatMonitor::serve(PeerDispatch& dispatch, std::string boot) {
 }
 
 void HeartbeatMonitor::run(io::TaskScope& scope) {
-  scope.spawn("pulses", loop(scope));
+  scope.spawn("heartbeats", loop(scope));
 }
 
-// One that hangs holds nobody up: each ping is a task of its own.
+// Each ping is a separate task, so an unresponsive member does not delay the others.
 io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
   while (true) {
-    note(members_.self(),
-         {.at = clock_.monotonic(), .sending = sending_->load(std::memory_order_relaxed), .leaving = leaving_});
+    record(members_.self(),
+           {.at = clock_.monotonic(), .sending = sending_->load(std::memory_order_relaxed), .leaving = leaving_});
     for (const auto& member : members_.members()) {
       if (member.id == members_.self()) continue;
       {
         const MutexLock guard(mutex_);
-        if (!asked_.insert(member.id).second) continue;
+        if (!pings_in_flight_.insert(member.id).second) continue;
       }
       scope.spawn("ping", ping(member.id));
     }
-    auto slept = co_await io::sleep_for(pulse_interval);
+    auto slept = co_await io::sleep_for(heartbeat_interval);
     if (!slept) co_return;
   }
 }
 
 io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
   auto call = peers_.call(id, {.verb = "ping", .arguments = "{}", .body = nullptr});
-  const auto answer = co_await io::with_deadline(pulse_limit, std::move(call));
-  if (answer) {
-    const auto pong = nlohmann::json::parse(answer->result, nullptr, false);
-    // An older member says nothing of its load, nor that it stops soon.
+  const auto response = co_await io::with_deadline(heartbeat_timeout, std::move(call));
+  if (response) {
+    const auto pong = nlohmann::json::parse(response->result, nullptr, false);
+    // Older versions do not send the fields "sending" and "leaving".
     if (pong.is_object() && text_in(pong, "node") == id.value()) {
-      note(id, {.at = clock_.monotonic(),
-                .sending = number_in(pong, "sending").value_or(0),
-                .leaving = flag_in(pong, "leaving")});
+      record(id, {.at = clock_.monotonic(),
+                  .sending = number_in(pong, "sending").value_or(0),
+                  .leaving = flag_in(pong, "leaving")});
     }
   }
   const MutexLock guard(mutex_);
-  asked_.erase(id);
-  // Refused or cut off: a client that comes back from there at once is not sent there again. One answer that is only
-  // late says nothing yet.
-  const bool gone = !answer && answer.error().code != ErrorCode::timeout && answer.error().code != ErrorCode::cancelled;
-  const auto known = pulses_.find(id);
-  if (gone && known != pulses_.end()) known->second.gone = true;
+  pings_in_flight_.erase(id);
+  // A refused or broken connection invalidates the last response at once, so that a client that retries immediately is
+  // not redirected to the same member. A single timeout does not, because the member may only be slow.
+  const bool unreachable =
+      !response && response.error().code != ErrorCode::timeout && response.error().code != ErrorCode::cancelled;
+  const auto known = heartbeats_.find(id);
+  if (unreachable && known != heartbeats_.end()) known->second.unreachable = true;
 }
 
-void HeartbeatMonitor::note(const io::NodeId& id, Pulse heard) {
+void HeartbeatMonitor::record(const io::NodeId& id, Heartbeat heartbeat) {
   const MutexLock guard(mutex_);
-  pulses_[id] = heard;
+  heartbeats_[id] = heartbeat;
 }
 
 bool HeartbeatMonitor::leaving(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
-  const auto known = pulses_.find(id);
-  return known != pulses_.end() && known->second.leaving;
+  const auto known = heartbeats_.find(id);
+  return known != heartbeats_.end() && known->second.leaving;
 }
 
 std::optional<std::uint64_t> HeartbeatMonitor::fresh(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
-  const auto known = pulses_.find(id);
-  if (known == pulses_.end() || known->second.gone) return std::nullopt;
-  if (clock_.monotonic() - known->second.at > pulse_life) return std::nullopt;
+  const auto known = heartbeats_.find(id);
+  if (known == heartbeats_.end() || known->second.unreachable) return std::nullopt;
+  if (clock_.monotonic() - known->second.at > heartbeat_ttl) return std::nullopt;
   return known->second.sending;
 }
 

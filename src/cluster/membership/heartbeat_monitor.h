@@ -1,7 +1,9 @@
-// Pulses: which members answer now, and how much they send, by a ping of each a few times a second. A lease says that a
-// member lived some seconds ago; clients are sent to it only if its connection answered within the last second.
+// HeartbeatMonitor pings every other member a few times a second to learn which members respond and how much they are
+// sending to clients. A liveness lease only shows that a member was alive some seconds ago. That is too old for
+// redirects, which require a response within the last second.
 //
-// Thread rule: run() on the executor; the rest from any thread. What is given outlives it; close the scope first.
+// Thread safety: call run() on the scope's executor. The other methods are thread-safe. The constructor's arguments
+// must outlive this object, and the scope must be closed before it is destroyed.
 #pragma once
 
 #include <atomic>
@@ -10,49 +12,49 @@
 #include <optional>
 #include <set>
 
+#include "base/mutex.h"
 #include "cluster/membership/membership.h"
 #include "cluster/peer_dispatch.h"
 #include "io/clock.h"
 #include "io/scope.h"
-#include "base/mutex.h"
 
 namespace hansa::cluster {
 
-inline constexpr io::Duration pulse_interval = std::chrono::milliseconds(300);
-inline constexpr io::Duration pulse_limit = std::chrono::milliseconds(800);  // of one ping
-inline constexpr io::Duration pulse_life = std::chrono::seconds(1);          // of an answer
+inline constexpr io::Duration heartbeat_interval = std::chrono::milliseconds(300);
+inline constexpr io::Duration heartbeat_timeout = std::chrono::milliseconds(800);  // The deadline of one ping.
+inline constexpr io::Duration heartbeat_ttl = std::chrono::seconds(1);             // How long a response stays valid.
 
 class HeartbeatMonitor {
  public:
   HeartbeatMonitor(io::PeerNetwork& peers, const Membership& members, io::Clock& clock)
       : peers_(peers), members_(members), clock_(clock) {}
 
-  // Answers the verb "ping": {"node", "boot", "sending", "leaving"}.
+  // Registers the handler of the peer verb "ping". `boot` identifies this run of the process.
   void serve(PeerDispatch& dispatch, std::string boot);
   void run(io::TaskScope& scope);
 
-  // What the member said that it was sending to clients, in bytes; nullopt: no answer within pulse_life. Of this node
-  // itself: as the others last heard it, so that all are compared at the same age.
+  // Returns how many bytes the member reported to be sending to clients, or nullopt if it has not responded within
+  // heartbeat_ttl. The value for this node is also sampled once per interval, so that all values have a similar age.
   std::optional<std::uint64_t> fresh(const io::NodeId& id) const;
 
-  // This node stops soon: the others are told, and send nobody here any more.
+  // Announces that this node will stop soon, so that the other members stop redirecting clients to it.
   void begin_shutdown() { leaving_ = true; }
-  // Whether the member said that it stops soon; also once it has stopped, until it answers anew.
+  // Returns true if the member announced its shutdown. It stays true until the member responds again after a restart.
   bool leaving(const io::NodeId& id) const;
 
-  // Bytes of bodies that this node sends now: one more for as long as the handle lives.
+  // Adds `bytes` to the load that this node reports, for as long as the returned handle exists.
   std::shared_ptr<const void> sending(std::uint64_t bytes);
 
  private:
-  struct Pulse {
+  struct Heartbeat {
     io::MonotonicTime at;
     std::uint64_t sending = 0;
     bool leaving = false;
-    bool gone = false;  // the last ping was refused
+    bool unreachable = false;  // The last ping was refused or disconnected.
   };
   io::Task<void> loop(io::TaskScope& scope);
   io::Task<void> ping(io::NodeId id);
-  void note(const io::NodeId& id, Pulse heard);
+  void record(const io::NodeId& id, Heartbeat heartbeat);
 
   io::PeerNetwork& peers_;
   const Membership& members_;
@@ -60,8 +62,8 @@ class HeartbeatMonitor {
   const std::shared_ptr<std::atomic<std::uint64_t>> sending_ = std::make_shared<std::atomic<std::uint64_t>>(0);
   std::atomic<bool> leaving_ = false;
   mutable Mutex mutex_;
-  std::map<io::NodeId, Pulse> pulses_;
-  std::set<io::NodeId> asked_;  // pings under way
+  std::map<io::NodeId, Heartbeat> heartbeats_ HANSA_GUARDED_BY(mutex_);
+  std::set<io::NodeId> pings_in_flight_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::cluster

@@ -5,19 +5,21 @@
 namespace hansa::cluster {
 namespace {
 
-constexpr io::Duration start_again = std::chrono::milliseconds(300);
-constexpr std::uint64_t notable_bytes = 64 * MiB;   // of free disk space
-constexpr std::uint64_t notable_traffic = 1 * MiB;  // sent and received
+constexpr io::Duration registration_retry_delay = std::chrono::milliseconds(300);
+constexpr std::uint64_t significant_disk_change = 64 * MiB;  // change in free disk space
+constexpr std::uint64_t significant_traffic = 1 * MiB;       // bytes sent plus bytes received
 
-std::uint64_t distance(std::uint64_t a, std::uint64_t b) {
+std::uint64_t absolute_difference(std::uint64_t a, std::uint64_t b) {
   return a > b ? a - b : b - a;
 }
 
-// Worth a commit that every member hears of?
-bool notable(const catalog::AliveRecord& before, const catalog::AliveRecord& now) {
+// Returns true if the load has changed enough to justify a commit, which every member has to apply.
+bool is_significant_change(const catalog::AliveRecord& before, const catalog::AliveRecord& now) {
   return before.requests != now.requests || before.uploads != now.uploads || before.disk_total != now.disk_total ||
-         before.missing != now.missing || distance(before.disk_available, now.disk_available) >= notable_bytes ||
-         distance(before.sent, now.sent) + distance(before.received, now.received) >= notable_traffic;
+         before.missing != now.missing ||
+         absolute_difference(before.disk_available, now.disk_available) >= significant_disk_change ||
+         absolute_difference(before.sent, now.sent) + absolute_difference(before.received, now.received) >=
+             significant_traffic;
 }
 
 }  // namespace
@@ -31,14 +33,16 @@ io::Task<Result<void>> MemberDriver::start(catalog::NodeRecord record) {
   io::Duration waited{};
   while (true) {
     auto started = co_await try_start();
-    const auto passes = [](ErrorCode code) {
+    const auto is_transient = [](ErrorCode code) {
       return code == ErrorCode::conflict || code == ErrorCode::unavailable || code == ErrorCode::ambiguous;
     };
-    const bool may_pass = !started && passes(started.error().code);
-    if (!may_pass || waited > old_self_patience) co_return started;
-    if (waited == io::Duration::zero()) log_.info("waiting to take part", {{"why", started.error().message}});
-    HANSA_CO_CHECK(co_await io::sleep_for(start_again));
-    waited += start_again;
+    const bool may_retry = !started && is_transient(started.error().code);
+    if (!may_retry || waited > registration_timeout) co_return started;
+    if (waited == io::Duration::zero()) {
+      log_.info("waiting to register this node with the cluster", {{"error", started.error().message}});
+    }
+    HANSA_CO_CHECK(co_await io::sleep_for(registration_retry_delay));
+    waited += registration_retry_delay;
   }
 }
 
@@ -53,8 +57,9 @@ io::Task<Result<void>> MemberDriver::try_start() {
   co_return Result<void>{};
 }
 
-// Whether the store went back to before this start. In one history the record never vanishes, nor gets older.
-bool MemberDriver::is_undone() const {
+// Returns true if the store was rolled back to before this run registered. Without a rollback, the node record never
+// disappears or gets older.
+bool MemberDriver::was_rolled_back() const {
   auto view = catalog_.snapshot();
   if (!view) return false;
   const auto node = view->node(id_);
@@ -66,15 +71,15 @@ bool MemberDriver::has_left() const {
   auto view = catalog_.snapshot();
   if (!view) return false;
   const auto node = view->node(id_);
-  return node && *node && (*node)->record.state == "gone";
+  return node && *node && (*node)->record.state == catalog::NodeState::gone;
 }
 
-// A store that was restored may lack the sign of this life though its lease lives.
-bool MemberDriver::shows_life() const {
+// A restored store may lack the liveness record of this run although the lease is still valid.
+bool MemberDriver::has_liveness_record() const {
   auto view = catalog_.snapshot();
-  if (!view) return true;  // nobody knows
-  const auto sign = view->alive(id_);
-  return !sign || (*sign && (*sign)->record.boot == record_.boot);
+  if (!view) return true;  // Assume that the record exists.
+  const auto alive = view->alive(id_);
+  return !alive || (*alive && (*alive)->record.boot == record_.boot);
 }
 
 void MemberDriver::run(io::TaskScope& scope) {
@@ -83,38 +88,45 @@ void MemberDriver::run(io::TaskScope& scope) {
 }
 
 io::Task<void> MemberDriver::alive_loop() {
-  bool owed = true;  // a lease lives, but for all that is known its sign of life is not given
+  bool must_publish = true;  // The lease exists, but the liveness record is not known to be written.
   while (!displaced_) {
-    bool undone = is_undone();
-    // Or the view was only behind.
-    if (undone) undone = (co_await catalog_.barrier()).has_value() && is_undone();
-    if (undone) log_.warn("the metadata store does not know this start any more; it is registered again");
-    // Who has left is told so then.
-    const bool again = owed || has_left() || lease_ == nullptr || !lease_->alive() || !shows_life();
-    auto said = undone ? co_await start(record_) : co_await say_alive(again);
-    owed = undone || !said;
-    if (!said && said.error().code == ErrorCode::cancelled) co_return;
-    // Another process has this node's place, or it was forgotten or has left; or the store went back just now.
-    // etcd denies too, to whom its administrator takes the permission for a moment.
+    bool rolled_back = was_rolled_back();
+    // The view may only be behind, so check again after a barrier.
+    if (rolled_back) rolled_back = (co_await catalog_.barrier()).has_value() && was_rolled_back();
+    if (rolled_back)
+      log_.warn(
+          "the metadata store no longer has this node's registration, probably after a restore; registering again");
+    // For a node that has left, the forced write fails and thereby ends this loop.
+    const bool force = must_publish || has_left() || lease_ == nullptr || !lease_->alive() || !has_liveness_record();
+    auto result = rolled_back ? co_await start(record_) : co_await publish_liveness(force);
+    must_publish = rolled_back || !result;
+    if (!result && result.error().code == ErrorCode::cancelled) co_return;
+    // These errors mean that another process has taken this node's id, or that the node was forgotten or has left,
+    // unless the store was just rolled back. `denied` alone is not final, because etcd also returns it while an
+    // administrator has temporarily revoked a permission.
     const auto is_final = [this](ErrorCode code) {
       return code == ErrorCode::conflict || code == ErrorCode::not_found || (code == ErrorCode::denied && has_left());
     };
-    const bool out = !said && is_final(said.error().code);
-    if (out && (undone || !is_undone())) {
+    const bool removed = !result && is_final(result.error().code);
+    if (removed && (rolled_back || !was_rolled_back())) {
       displaced_ = true;
-      log_.error("this node takes no part any more", {{"error", said.error().message}});
+      if (result.error().code == ErrorCode::conflict) {
+        log_.error("this node is no longer a member of the cluster", {{"error", result.error().message}});
+      } else {
+        log_.info("this node has left the cluster after a drain or forget; it can now be stopped");
+      }
       co_return;
     }
-    if (!said) log_.debug("no sign of life could be given", {{"error", said.error().message}});
+    if (!result) log_.debug("failed to publish the liveness record; retrying", {{"error", result.error().message}});
     auto slept = co_await io::sleep_for(alive_interval);
     if (!slept) co_return;
   }
 }
 
-io::Task<Result<void>> MemberDriver::say_alive(bool again) {
+io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
   catalog::AliveRecord load = load_();
   load.boot = record_.boot;
-  if (!again && !notable(said_, load)) co_return Result<void>{};
+  if (!force && !is_significant_change(published_, load)) co_return Result<void>{};
   if (lease_ == nullptr || !lease_->alive()) {
     HANSA_CO_TRY(lease_, co_await store_.lease(alive_ttl));
   }
@@ -123,7 +135,7 @@ io::Task<Result<void>> MemberDriver::say_alive(bool again) {
   };
   auto done = co_await catalog_.submit(std::move(plan));
   if (!done) co_return std::move(done).error();
-  said_ = load;
+  published_ = load;
   co_return Result<void>{};
 }
 
@@ -134,32 +146,32 @@ io::Task<void> MemberDriver::layout_loop() {
     auto changed = co_await change_layout();
     if (changed) continue;
     if (changed.error().code == ErrorCode::cancelled) co_return;
-    log_.debug("the layout could not be changed", {{"error", changed.error().message}});
+    log_.debug("failed to change the cluster layout; retrying", {{"error", changed.error().message}});
   }
 }
 
-Result<MemberDriver::Duty> MemberDriver::duty() {
+Result<MemberDriver::LayoutWork> MemberDriver::find_layout_work() {
   HANSA_TRY(auto view, catalog_.snapshot());
-  if (view.revision() == duty_.at) return duty_;
-  const catalog::Planning planning{view, "look", {}};
-  Duty duty;
-  duty.at = view.revision();
+  if (view.revision() == layout_work_.at) return layout_work_;
+  const catalog::Planning planning{view, "dry-run", {}};
+  LayoutWork work;
+  work.at = view.revision();
   HANSA_TRY(const auto plan, plan_layout_change(planning, {}));
-  duty.layout = plan.commit.has_value();
+  work.layout = plan.commit.has_value();
   HANSA_TRY(const auto nodes, view.nodes());
   for (const catalog::Member& node : nodes) {
-    if (node.record.state != "draining") continue;
-    const auto leave = plan_leave(planning, node.id, {});  // a refusal says what it waits for
-    if (leave) duty.leaving.push_back(node.id);
+    if (node.record.state != catalog::NodeState::draining) continue;
+    const auto leave = plan_leave(planning, node.id, {});  // Fails with conflict while the drain has to wait.
+    if (leave) work.leaving.push_back(node.id);
     if (!leave && leave.error().code != ErrorCode::conflict) return leave.error();
   }
-  duty_ = duty;
-  return duty;
+  layout_work_ = work;
+  return work;
 }
 
 io::Task<Result<void>> MemberDriver::change_layout() {
-  // Cheap and nearly always the end of it.
-  HANSA_CO_TRY(const Duty due, duty());
+  // This check is cheap and almost always finds nothing to do.
+  HANSA_CO_TRY(const LayoutWork due, find_layout_work());
   if (!due.layout && due.leaving.empty()) co_return Result<void>{};
   HANSA_CO_TRY(const auto leader, co_await lead_());
   if (!leader) co_return Result<void>{};
@@ -169,11 +181,11 @@ io::Task<Result<void>> MemberDriver::change_layout() {
     };
     auto left = co_await catalog_.submit(std::move(leave));
     if (!left && left.error().code != ErrorCode::conflict) co_return std::move(left).error();
-    if (left) log_.info("a member has left", {{"node", id}});
+    if (left) log_.info("a drained member left the cluster", {{"node", id}});
   }
   catalog::Planner plan = [leader](const catalog::Planning& planning) { return plan_layout_change(planning, *leader); };
   HANSA_CO_TRY(const auto done, co_await catalog_.submit(std::move(plan)));
-  if (done.changed) log_.info("the layout of the cluster changed", {{"revision", done.revision}});
+  if (done.changed) log_.info("changed the cluster layout", {{"revision", done.revision}});
   co_return Result<void>{};
 }
 

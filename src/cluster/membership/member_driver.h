@@ -1,9 +1,13 @@
-// MemberDriver: this node's part in the membership: its start, its sign of life with load figures, and, as leader of
-// the task "layout", the layouts that joins and drains ask for. Decisions are the planners' (catalog/plan/member_plan.h).
+// MemberDriver maintains this node's membership in the cluster. It registers the node at startup and keeps its liveness
+// record (alive/<id>, attached to a lease) up to date with load figures. While this node leads the task "layout", it
+// also commits the layout changes that joins and drains require. The planners in catalog/plan/member_plan.h make the
+// decisions.
 //
-// When the store went back to before this start (a restore), the start is registered again: nobody else took its place.
+// If a restore rolls the metadata store back to before the registration, the driver registers the node again, because
+// no other process has replaced it. Liveness only influences which peer is asked. Safety never depends on it.
 //
-// Everything given outlives it; loops run in the node's scope. A sign of life decides nothing but whom to ask.
+// Thread safety: the loops run in the scope passed to run(), and displaced() may be called from any thread. The
+// constructor's arguments must outlive this object.
 #pragma once
 
 #include <atomic>
@@ -17,42 +21,47 @@
 
 namespace hansa::cluster {
 
+// The TTL of the liveness lease.
 inline constexpr io::Duration alive_ttl = std::chrono::seconds(2);
-inline constexpr io::Duration alive_interval = std::chrono::seconds(2);  // between load figures, if they changed
+// How often the load figures are published, if they have changed.
+inline constexpr io::Duration alive_interval = std::chrono::seconds(2);
 inline constexpr io::Duration layout_interval = std::chrono::milliseconds(500);
-inline constexpr io::Duration old_self_patience = std::chrono::seconds(12);  // for the sign of life of the life before
+// How long start() retries, which lets the liveness lease of the previous run expire.
+inline constexpr io::Duration registration_timeout = std::chrono::seconds(12);
 
 class MemberDriver {
  public:
-  // Leadership of the task "layout"; empty while another node has it.
-  using Lead = std::function<io::Task<Result<std::optional<catalog::TaskHold>>>()>;
+  // Tries to become the leader of the task "layout". Returns nullopt while another node is the leader.
+  using Lead = std::function<io::Task<Result<std::optional<catalog::TaskLeadership>>>()>;
+  // Returns the current load figures of this node.
   using Load = std::function<catalog::AliveRecord()>;
   MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id, Load load,
                Lead lead);
 
-  // Registers this start: node/<id> and alive/<id>. Waits for the sign of life of a life before to run out; conflict:
-  // another process is alive as this node.
+  // Registers this run by writing node/<id> and alive/<id>. Waits for the liveness lease of a previous run to expire.
+  // Fails with ErrorCode::conflict if another process is running with this node's id.
   io::Task<Result<void>> start(catalog::NodeRecord record);
   void run(io::TaskScope& scope);
-  // The sign of life ends now.
+  // Releases the liveness lease.
   void end() { lease_.reset(); }
-  // Another process took this node's place, or it was forgotten: nothing of it counts any more.
+  // Returns true if this node is no longer a member: another process has taken its id, or it was forgotten or drained.
   bool displaced() const { return displaced_; }
 
  private:
   io::Task<Result<void>> try_start();
-  bool is_undone() const;
+  bool was_rolled_back() const;
   bool has_left() const;
-  bool shows_life() const;
+  bool has_liveness_record() const;
   io::Task<void> alive_loop();
-  io::Task<Result<void>> say_alive(bool again);
+  io::Task<Result<void>> publish_liveness(bool again);
   io::Task<void> layout_loop();
-  struct Duty {                // what a leader would have to do
-    catalog::Revision at = 0;  // of the view that says so
-    bool layout = false;
-    std::vector<std::string> leaving;  // drains that may end
+  // The work that the leader of the task "layout" has to do.
+  struct LayoutWork {
+    catalog::Revision at = 0;          // The revision of the view from which this was computed.
+    bool layout = false;               // The layout must change.
+    std::vector<std::string> leaving;  // Draining members that may now leave.
   };
-  Result<Duty> duty();
+  Result<LayoutWork> find_layout_work();
   io::Task<Result<void>> change_layout();
 
   meta::MetadataStore& store_;
@@ -62,10 +71,10 @@ class MemberDriver {
   Load load_;
   Lead lead_;
   catalog::NodeRecord record_;
-  catalog::Revision started_at_ = 0;  // of node/<id>, at least
+  catalog::Revision started_at_ = 0;  // node/<id> was written at this revision or later.
   std::unique_ptr<meta::Lease> lease_;
-  catalog::AliveRecord said_;
-  Duty duty_;  // as last seen: nothing else changes it than the view
+  catalog::AliveRecord published_;
+  LayoutWork layout_work_;  // Cached. It changes only when the view does.
   std::atomic<bool> displaced_ = false;
 };
 

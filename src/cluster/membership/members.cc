@@ -37,24 +37,24 @@ Result<MemberState> member_state(catalog::Snapshot& view, catalog::Member entry,
                   .applied = alive->record.applied,
                   .missing = alive->record.missing,
                   .missing_bytes = alive->record.missing_bytes,
-                  .filled_bytes = alive->record.filled_bytes,
+                  .backfilled_bytes = alive->record.filled_bytes,
                   .seconds_left = alive->record.seconds_left,
                   .sent = alive->record.sent,
                   .received = alive->record.received};
   }
-  HANSA_TRY(auto holds, view.holds(entry.id));
-  if (holds) state.holds = std::make_shared<const catalog::ReplicationWatermark>(std::move(holds->record));
+  HANSA_TRY(auto watermark, view.watermark(entry.id));
+  if (watermark) state.watermark = std::make_shared<const catalog::ReplicationWatermark>(std::move(watermark->record));
   state.record = std::move(entry.record);
   return state;
 }
 
-Result<std::vector<MemberState>> Members::look() const {
+Result<std::vector<MemberState>> Members::load() const {
   HANSA_TRY(auto view, catalog_.snapshot());
   HANSA_TRY(const auto layout, view.layout());
   HANSA_TRY(auto nodes, view.nodes());
   std::vector<MemberState> out;
   for (auto& entry : nodes) {
-    if (entry.record.state == "gone") continue;
+    if (entry.record.state == catalog::NodeState::gone) continue;
     HANSA_TRY(auto state, member_state(view, std::move(entry), layout ? layout->record : catalog::ClusterLayout{}));
     out.push_back(std::move(state));
   }
@@ -64,11 +64,11 @@ Result<std::vector<MemberState>> Members::look() const {
 std::vector<MemberState> Members::members() const {
   const MutexLock guard(mutex_);
   const std::uint64_t changes = changes_;
-  if (changes == seen_) return members_;
-  auto fresh = look();
+  if (changes == loaded_changes_) return members_;
+  auto fresh = load();
   if (!fresh) return members_;
   members_ = std::move(*fresh);
-  seen_ = changes;
+  loaded_changes_ = changes;
   return members_;
 }
 

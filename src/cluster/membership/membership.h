@@ -1,5 +1,6 @@
-// Membership: who the members are, as this node's view shows them. Liveness is a hint for choosing whom to ask, never a
-// ground for safety: receipts count by the compares of their commit (H1, H4).
+// Membership lists the members of the cluster according to this node's view. Liveness is only a hint for choosing a
+// peer. Safety never depends on it, because the commit that uses a receipt checks the receipt's validity itself (H1,
+// H4).
 #pragma once
 
 #include <cstdint>
@@ -14,35 +15,36 @@
 
 namespace hansa::cluster {
 
-struct MemberLoad {            // as the member last put it into alive/<id>
-  std::uint64_t requests = 0;  // under way
-  std::uint64_t uploads = 0;   // open
+// The figures that a member last published in alive/<id>.
+struct MemberLoad {
+  std::uint64_t requests = 0;  // Requests in progress.
+  std::uint64_t uploads = 0;   // Open upload sessions.
   std::uint64_t disk_total = 0;
   std::uint64_t disk_available = 0;
-  std::uint64_t applied = 0;  // revision of its view
-  // What it lacks and fetches (catalog::AliveRecord).
+  std::uint64_t applied = 0;  // The revision of the member's view.
+  // The progress of the member's backfill. See catalog::AliveRecord.
   std::uint64_t missing = 0;
   std::uint64_t missing_bytes = 0;
-  std::uint64_t filled_bytes = 0;
+  std::uint64_t backfilled_bytes = 0;
   std::optional<std::uint64_t> seconds_left;
-  std::uint64_t sent = 0;      // payload bytes since its start
-  std::uint64_t received = 0;  // likewise
+  std::uint64_t sent = 0;      // Payload bytes sent since the member started.
+  std::uint64_t received = 0;  // Payload bytes received since the member started.
 };
 
 struct MemberState {
   io::NodeId id;
   catalog::NodeRecord record;
-  bool alive = false;      // its lease stands
-  bool in_layout = false;  // of the newest layout: its receipts count
+  bool alive = false;      // The member's liveness lease has not expired.
+  bool in_layout = false;  // The member is in the newest layout, so its receipts count.
   MemberLoad load;
-  std::shared_ptr<const catalog::ReplicationWatermark> holds;  // its mark; null: none yet
+  std::shared_ptr<const catalog::ReplicationWatermark> watermark;  // Null if the member has not published one yet.
 };
 
 class Membership {
  public:
   virtual ~Membership() = default;
   virtual const io::NodeId& self() const = 0;
-  // All members that are not gone, in the order of their ids. Cheap, any thread.
+  // Returns all members that have not left the cluster, sorted by id. It is cheap and thread-safe.
   virtual std::vector<MemberState> members() const = 0;
 };
 

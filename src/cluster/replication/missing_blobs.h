@@ -1,11 +1,14 @@
-// Missing: what this disk lacks of what the catalog names, as values and without I/O: what is owed (the mark does not
-// pass it), what the mark leaves out (`but`), what to fetch next, how much and for how long it will be.
+// MissingBlobs tracks the blobs that the catalog references but this disk lacks, and schedules their backfill. It does
+// no I/O. Each missing blob is in one of two states:
 //
-//   owed       named lately, or by a scan; the mark stays before the change that named it
-//   left out   said to be missing in `but`: nobody could give it for give_up_after since it was first tried, or
-//              it was here and was lost
+//   pending    The watermark stays below the revision that first referenced the blob.
+//   exception  The watermark may pass that revision, but lists the blob as an exception. A blob becomes an exception if
+//              it was on this disk and was lost, or if it still cannot be fetched give_up_after after the first
+//              attempt.
 //
-// Both are fetched, what failed again after a while. Not thread-safe: the Holder's executor.
+// Blobs in both states are fetched, and failed fetches are retried after a delay.
+//
+// Thread safety: not thread-safe. Replicator uses it only on its executor.
 #pragma once
 
 #include <chrono>
@@ -24,71 +27,75 @@
 namespace hansa::cluster {
 
 inline constexpr io::Duration give_up_after = std::chrono::seconds(60);
-inline constexpr io::Duration retry_owed = std::chrono::seconds(1);
-inline constexpr io::Duration retry_left_out = std::chrono::seconds(60);
+inline constexpr io::Duration pending_retry_delay = std::chrono::seconds(1);
+inline constexpr io::Duration exception_retry_delay = std::chrono::seconds(60);
 
-class Missing {
+class MissingBlobs {
  public:
   struct Blob {
     oci::Digest digest;
-    catalog::Revision since = 0;  // the change that named it
-    std::uint64_t size = 0;       // bytes; 0: not known
+    catalog::Revision since = 0;  // The revision that first referenced the blob.
+    std::uint64_t size = 0;       // In bytes. 0 means unknown.
   };
 
-  // It is named and not here. What is known already stays as it is.
-  void owe(const Blob& blob, io::MonotonicTime now);
-  // The mark said that it is here, and it is not. Where `but` has no more room it is owed, and the mark goes back.
-  void lose(const Blob& blob, io::MonotonicTime now);
-  // It is here now, or nobody names it any more. Its size, as far as that is known.
-  std::uint64_t settle(const oci::Digest& digest);
-  // Could not be had. Whether it is still owed.
+  // Adds a pending blob. A blob that is already tracked keeps its state and the older of the two revisions.
+  void add_pending(const Blob& blob, io::MonotonicTime now);
+  // Adds a blob that the watermark wrongly claims, as an exception that is fetched first. If the list of exceptions is
+  // full, the blob is pending instead, which lowers the watermark.
+  void add_lost(const Blob& blob, io::MonotonicTime now);
+  // Removes a blob that has arrived or is no longer referenced. Returns its size, or 0 if that is unknown.
+  std::uint64_t remove(const oci::Digest& digest);
+  // Records a failed fetch and schedules a retry. Returns true if the blob is still pending.
   bool fail(const oci::Digest& digest, io::MonotonicTime now);
-  // What to fetch now, once: until settle() or fail().
+  // Returns a blob that is due for a fetch. The blob is not returned again until fail() is called for it.
   std::optional<oci::Digest> next(io::MonotonicTime now);
   bool has_due(io::MonotonicTime now) const;
 
-  // The last revision up to `taken` with nothing owed.
-  catalog::Revision covered(catalog::Revision taken) const;
-  std::vector<oci::Digest> left_out() const;                   // ascending, at most catalog::max_exceptions
-  std::uint64_t left_out_changes() const { return changes_; }  // rises whenever that changes
-  // `mark` less all that is missing: it claims nothing that `mark` did not, whatever has come since.
-  catalog::ReplicationWatermark narrow(catalog::ReplicationWatermark mark) const;
+  // Returns the highest revision, up to `limit`, whose blobs are not pending.
+  catalog::Revision covered(catalog::Revision limit) const;
+  // Returns the exceptions in ascending order. There are at most catalog::max_exceptions.
+  std::vector<oci::Digest> exceptions() const;
+  // Returns a counter that increases whenever the exceptions change.
+  std::uint64_t exception_changes() const { return changes_; }
+  // Returns `watermark` reduced by all missing blobs. The result never claims a blob that `watermark` did not claim,
+  // even if that blob has arrived since.
+  catalog::ReplicationWatermark narrow(catalog::ReplicationWatermark watermark) const;
 
-  std::uint64_t owed() const { return entries_.size() - left_out_.size(); }
-  std::uint64_t left_out_count() const { return left_out_.size(); }
-  std::uint64_t bytes() const { return bytes_; }  // of both
+  std::uint64_t pending_count() const { return entries_.size() - exceptions_.size(); }
+  std::uint64_t exception_count() const { return exceptions_.size(); }
+  std::uint64_t bytes() const { return bytes_; }  // Returns the total size of pending blobs and exceptions.
 
  private:
   struct Entry {
     catalog::Revision since = 0;
     std::uint64_t size = 0;
-    std::optional<io::MonotonicTime> asked;  // first; what waits for its turn was not refused by anybody
+    std::optional<io::MonotonicTime> first_attempt;  // Time spent in the queue does not count towards give_up_after.
     io::MonotonicTime due;
-    bool left_out = false;
-    bool taken = false;
+    bool is_exception = false;
+    bool in_flight = false;
   };
   using Due = std::tuple<io::MonotonicTime, catalog::Revision, oci::Digest>;
 
   Entry& add(const Blob& blob, io::MonotonicTime now);
-  void put_off(const oci::Digest& digest, Entry& entry, catalog::Revision since, io::MonotonicTime due);
-  void set_left_out(const oci::Digest& digest, Entry& entry);
+  void reschedule(const oci::Digest& digest, Entry& entry, catalog::Revision since, io::MonotonicTime due);
+  void make_exception(const oci::Digest& digest, Entry& entry);
   static Due due_of(const oci::Digest& digest, const Entry& entry) { return {entry.due, entry.since, digest}; }
 
   std::map<oci::Digest, Entry> entries_;
-  std::set<Due> queue_;                     // those that are not taken
-  std::multiset<catalog::Revision> since_;  // of those owed
-  std::set<oci::Digest> left_out_;          // of the entries, of which a newcomer has millions
+  std::set<Due> queue_;                     // The entries that are not in flight.
+  std::multiset<catalog::Revision> since_;  // The revisions of the pending entries.
+  std::set<oci::Digest> exceptions_;        // Kept separately, because a new member has millions of entries.
   std::uint64_t bytes_ = 0;
   std::uint64_t changes_ = 0;
 };
 
-// How fast it goes, over the last while, and so how long it will take.
-class Pace {
+// Estimates the remaining time of a backfill from its recent throughput.
+class ThroughputEstimator {
  public:
-  // `bytes` so far, since the start.
+  // Records the total number of bytes fetched so far.
   void note(io::MonotonicTime now, std::uint64_t bytes);
-  // nullopt: nothing came in lately, so nobody can say.
-  std::optional<std::chrono::seconds> left(std::uint64_t bytes) const;
+  // Returns the time needed for `bytes` more bytes, or nullopt if nothing was fetched recently.
+  std::optional<std::chrono::seconds> time_for(std::uint64_t bytes) const;
 
  private:
   struct Sample {

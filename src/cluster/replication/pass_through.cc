@@ -3,56 +3,57 @@
 #include <algorithm>
 #include <string>
 
-#include "cluster/replication/copies_parts.h"
+#include "blob/fetch/partial_blob.h"
+#include "cluster/replication/blob_transfer.h"
 #include "io/wait.h"
 
 namespace hansa::cluster {
 
-Result<MemoryBudget::Held> MemoryBudget::take(std::uint64_t amount, std::uint64_t spare) {
-  const std::uint64_t before = taken_->fetch_add(amount);
-  Held held(taken_.get(), [taken = taken_, amount](const void*) { *taken -= amount; });
-  if (before + amount + spare <= most_) return held;
-  return make_error(ErrorCode::too_many, "too much at a time: " + std::string(what_) + "; try again later");
+Result<MemoryBudget::Reservation> MemoryBudget::reserve(std::uint64_t amount, std::uint64_t spare) {
+  const std::uint64_t before = reserved_->fetch_add(amount);
+  Reservation held(reserved_.get(), [reserved = reserved_, amount](const void*) { *reserved -= amount; });
+  if (before + amount + spare <= limit_) return held;
+  return make_error(ErrorCode::too_many, "limit reached: " + std::string(what_) + "; try again later");
 }
 
-std::uint64_t PassThroughReader::safe() const {
-  if (whole_) return size_;
-  return std::min(start_ + buffer_.size(), size_ - std::min(size_, held_back));
+std::uint64_t PassThroughReader::releasable() const {
+  if (verified_) return size_;
+  return std::min(start_ + buffer_.size(), size_ - std::min(size_, blob::withheld_tail));
 }
 
 io::Task<Result<std::size_t>> PassThroughReader::read(std::uint64_t offset, Bytes out) {
   if (offset >= size_ || out.empty()) co_return std::size_t{0};
   if (offset < start_) {
     co_return make_error(ErrorCode::unavailable, Subject::blob,
-                         "the disk is full, so that the blob is not kept and cannot be read backwards");
+                         "cannot read backwards in a blob that is streamed from a peer because the local disk is full");
   }
-  while (safe() <= offset) {
-    HANSA_CO_CHECK(co_await read_on(offset));
+  while (releasable() <= offset) {
+    HANSA_CO_CHECK(co_await read_more(offset));
   }
-  const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), safe() - offset));
+  const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), releasable() - offset));
   std::ranges::copy(ConstBytes(buffer_).subspan(static_cast<std::size_t>(offset - start_), count), out.begin());
   co_return count;
 }
 
-// Forgets what lies before `offset`.
-io::Task<Result<void>> PassThroughReader::read_on(std::uint64_t offset) {
+// Drops the buffered bytes before `offset` and reads the next piece from the peer.
+io::Task<Result<void>> PassThroughReader::read_more(std::uint64_t offset) {
   const auto passed = static_cast<std::size_t>(std::min<std::uint64_t>(offset - start_, buffer_.size()));
   buffer_.erase(buffer_.begin(), buffer_.begin() + static_cast<std::ptrdiff_t>(passed));
   start_ += passed;
   const std::size_t had = buffer_.size();
-  buffer_.resize(had + transfer_buffer);
-  const auto got = co_await io::with_deadline(stall_, body_->read(Bytes(buffer_).subspan(had)));
+  buffer_.resize(had + transfer_buffer_size);
+  const auto got = co_await io::with_deadline(stall_timeout_, body_->read(Bytes(buffer_).subspan(had)));
   buffer_.resize(had + (got ? *got : 0));
-  if (!got) co_return of_peer(got.error());
-  if (*got == 0) co_return make_error(ErrorCode::disconnected, Subject::blob, "the bytes of the blob broke off");
+  if (!got) co_return as_peer_error(got.error());
+  if (*got == 0) co_return make_error(ErrorCode::disconnected, Subject::blob, "the transfer of the blob ended early");
   auto hash = [this, had] { hasher_.update(ConstBytes(buffer_).subspan(had)); };
   co_await io::blocking(io::Pool::disk, std::move(hash));
   const std::uint64_t have = start_ + buffer_.size();
   if (have < size_) co_return Result<void>{};
   if (have > size_ || hasher_.digest() != digest_) {
-    co_return make_error(ErrorCode::invalid, Subject::digest, "a member sent other bytes than the digest's");
+    co_return make_error(ErrorCode::invalid, Subject::digest, "the peer sent blob data that does not match the digest");
   }
-  whole_ = true;
+  verified_ = true;
   co_return Result<void>{};
 }
 
@@ -64,11 +65,11 @@ io::Task<Result<std::size_t>> MemoryReader::read(std::uint64_t offset, Bytes out
   co_return count;
 }
 
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> passing,
-                                                               MemoryBudget::Held memory) {
-  std::vector<std::byte> bytes(static_cast<std::size_t>(passing->size()));
+io::Task<Result<std::shared_ptr<blob::BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> source,
+                                                               MemoryBudget::Reservation memory) {
+  std::vector<std::byte> bytes(static_cast<std::size_t>(source->size()));
   for (std::size_t at = 0; at < bytes.size();) {
-    HANSA_CO_TRY(const std::size_t got, co_await passing->read(at, Bytes(bytes).subspan(at)));
+    HANSA_CO_TRY(const std::size_t got, co_await source->read(at, Bytes(bytes).subspan(at)));
     at += got;
   }
   co_return std::shared_ptr<blob::BlobReader>(std::make_shared<MemoryReader>(std::move(bytes), std::move(memory)));

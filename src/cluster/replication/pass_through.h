@@ -1,6 +1,5 @@
-// Unkept: blobs that clients get while the own disk has no room for them (copies.h): from another member, through this
-// one's memory. A small one is read and checked as a whole, once for all who want it; a large one passes through, for
-// each client anew.
+// Readers for blobs that pass from a peer to a client through memory, because the local disk is full.
+// PassThroughFetcher creates them.
 #pragma once
 
 #include <atomic>
@@ -17,39 +16,39 @@
 
 namespace hansa::cluster {
 
-inline constexpr std::uint64_t max_unkept_size = 4 * MiB;     // bytes of one that is read as a whole: of any manifest
-inline constexpr std::uint64_t max_unkept_memory = 64 * MiB;  // of all of them at a time
-inline constexpr std::uint64_t max_passing = 16;              // large ones on their way to clients
-// Whoever takes memory leaves so many times as much free, so that slow readers of layers leave room for manifests.
-inline constexpr std::uint64_t unkept_spare = 3;
-
-// So much of something at a time; what is taken is given back when the handle dies. Thread-safe.
+// Limits the total amount of a resource that is in use.
+//
+// Thread safety: all methods are thread-safe. A reservation may outlive the budget.
 class MemoryBudget {
  public:
-  using Held = std::shared_ptr<const void>;
-  // `what` names it in errors; a literal.
-  MemoryBudget(std::string_view what, std::uint64_t most) : what_(what), most_(most) {}
-  // too_many unless `spare` is left after it.
-  Result<Held> take(std::uint64_t amount, std::uint64_t spare = 0);
+  // Returns the reserved amount to the budget when its last copy is destroyed.
+  using Reservation = std::shared_ptr<const void>;
+  // `what` describes the resource in error messages and must be a string literal.
+  MemoryBudget(std::string_view what, std::uint64_t limit) : what_(what), limit_(limit) {}
+  // Reserves `amount`. Fails with ErrorCode::too_many unless at least `spare` remains afterwards.
+  Result<Reservation> reserve(std::uint64_t amount, std::uint64_t spare = 0);
 
  private:
   const std::string_view what_;
-  const std::uint64_t most_;
-  const std::shared_ptr<std::atomic<std::uint64_t>> taken_ = std::make_shared<std::atomic<std::uint64_t>>(0);
+  const std::uint64_t limit_;
+  const std::shared_ptr<std::atomic<std::uint64_t>> reserved_ = std::make_shared<std::atomic<std::uint64_t>>(0);
 };
 
-// A blob as another member sends it, hashed on its way. Read once, by one reader, from its start or any later byte
-// towards its end: the last held_back bytes are given once the whole had the right digest (H11). Errors: timeout: no
-// byte for `stall`; disconnected: the source broke off; invalid(digest).
+// Streams a blob from a peer and hashes it on the way. It serves one caller, which may start at any offset but can only
+// read forwards. The last blob::withheld_tail bytes are released only after the digest is verified (H11). read() fails
+// with:
+//   ErrorCode::timeout        if no byte arrives for `stall_timeout`
+//   ErrorCode::disconnected   if the peer's response ends early
+//   ErrorCode::invalid        if the data does not match the digest
 class PassThroughReader final : public blob::BlobReader {
  public:
-  PassThroughReader(oci::Digest digest, std::uint64_t size, std::shared_ptr<io::ByteSource> body, io::Duration stall,
-                MemoryBudget::Held place)
+  PassThroughReader(oci::Digest digest, std::uint64_t size, std::shared_ptr<io::ByteSource> body,
+                    io::Duration stall_timeout, MemoryBudget::Reservation reservation)
       : digest_(digest),
         size_(size),
         body_(std::move(body)),
-        stall_(stall),
-        place_(std::move(place)),
+        stall_timeout_(stall_timeout),
+        reservation_(std::move(reservation)),
         hasher_(digest.algorithm()) {}
   std::uint64_t size() const override { return size_; }
   io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return Result<void>{}; }
@@ -59,24 +58,24 @@ class PassThroughReader final : public blob::BlobReader {
   bool is_partial() const override { return true; }
 
  private:
-  std::uint64_t safe() const;  // the bytes before it may be given
-  io::Task<Result<void>> read_on(std::uint64_t offset);
+  std::uint64_t releasable() const;  // Returns the offset up to which bytes may be released.
+  io::Task<Result<void>> read_more(std::uint64_t offset);
 
   const oci::Digest digest_;
   const std::uint64_t size_;
   const std::shared_ptr<io::ByteSource> body_;
-  const io::Duration stall_;
-  const MemoryBudget::Held place_;
+  const io::Duration stall_timeout_;
+  const MemoryBudget::Reservation reservation_;
   oci::Hasher hasher_;
-  std::vector<std::byte> buffer_;  // from start_ on
+  std::vector<std::byte> buffer_;  // Holds the bytes from offset start_ on.
   std::uint64_t start_ = 0;
-  bool whole_ = false;  // all has come and has the right digest
+  bool verified_ = false;  // The blob is complete and matches the digest.
 };
 
-// A blob in memory, for any number of readers.
+// A verified blob in memory. Any number of callers may read it concurrently.
 class MemoryReader final : public blob::BlobReader {
  public:
-  MemoryReader(std::vector<std::byte> bytes, MemoryBudget::Held memory)
+  MemoryReader(std::vector<std::byte> bytes, MemoryBudget::Reservation memory)
       : bytes_(std::move(bytes)), memory_(std::move(memory)) {}
   std::uint64_t size() const override { return bytes_.size(); }
   io::Task<Result<void>> verify(std::uint64_t, std::uint64_t) override { co_return Result<void>{}; }
@@ -86,11 +85,11 @@ class MemoryReader final : public blob::BlobReader {
 
  private:
   const std::vector<std::byte> bytes_;
-  const MemoryBudget::Held memory_;
+  const MemoryBudget::Reservation memory_;
 };
 
-// All that `passing` gives. The same errors.
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> passing,
-                                                               MemoryBudget::Held memory);
+// Reads all of `source` into a MemoryReader. Fails with the errors of PassThroughReader.
+io::Task<Result<std::shared_ptr<blob::BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> source,
+                                                               MemoryBudget::Reservation memory);
 
 }  // namespace hansa::cluster

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "cluster/replication/partial_blob.h"
+#include "blob/fetch/partial_blob.h"
 #include "sim/ports/world.h"
 
 namespace hansa::cluster {
@@ -12,18 +12,18 @@ namespace {
 
 const std::string text(1'000'000, 'u');
 
-class PassingTest : public ::testing::Test {
+class PassThroughReaderTest : public ::testing::Test {
  protected:
-  std::shared_ptr<PassThroughReader> passing(const oci::Digest& digest, std::uint64_t size) {
+  std::shared_ptr<PassThroughReader> make_reader(const oci::Digest& digest, std::uint64_t size) {
     return std::make_shared<PassThroughReader>(digest, size, std::make_shared<io::MemorySource>(as_bytes(text)),
-                                           std::chrono::seconds(1), nullptr);
+                                               std::chrono::seconds(1), nullptr);
   }
-  struct Got {
+  struct ReadResult {
     std::string bytes;
     std::optional<ErrorCode> error;
   };
-  Got read(const std::shared_ptr<PassThroughReader>& reader, std::uint64_t from) {
-    Got got;
+  ReadResult read(const std::shared_ptr<PassThroughReader>& reader, std::uint64_t from) {
+    ReadResult got;
     std::string piece(100'000, '\0');
     while (from + got.bytes.size() < reader->size()) {
       const Bytes out(reinterpret_cast<std::byte*>(piece.data()), piece.size());
@@ -42,31 +42,31 @@ class PassingTest : public ::testing::Test {
   const oci::Digest right = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text));
 };
 
-TEST_F(PassingTest, GivesTheBytesFromAnyOfThemOn) {
+TEST_F(PassThroughReaderTest, ReadsFromAnyStartOffset) {
   for (const std::uint64_t from : {0U, 1U, 700'000U, 999'999U}) {
-    const Got got = read(passing(right, text.size()), from);
+    const ReadResult got = read(make_reader(right, text.size()), from);
     EXPECT_FALSE(got.error) << from;
     EXPECT_EQ(got.bytes, text.substr(from)) << from;
   }
 }
 
-TEST_F(PassingTest, GivesNobodyTheWholeOfOtherBytesThanTheDigests) {
-  const Got got = read(passing(oci::Digest(), text.size()), 0);
+TEST_F(PassThroughReaderTest, WithholdsTheTailIfDigestOrSizeDoNotMatch) {
+  const ReadResult got = read(make_reader(oci::Digest(), text.size()), 0);
   EXPECT_EQ(got.error, ErrorCode::invalid);
-  EXPECT_LE(got.bytes.size(), text.size() - held_back);
-  EXPECT_EQ(read(passing(right, text.size() + 1), 0).error, ErrorCode::disconnected);
-  EXPECT_EQ(read(passing(right, text.size() - 1), 0).error, ErrorCode::invalid);
+  EXPECT_LE(got.bytes.size(), text.size() - blob::withheld_tail);
+  EXPECT_EQ(read(make_reader(right, text.size() + 1), 0).error, ErrorCode::disconnected);
+  EXPECT_EQ(read(make_reader(right, text.size() - 1), 0).error, ErrorCode::invalid);
 }
 
-TEST(MemoryBudget, WhatIsTakenIsGivenBackWithItsHandle) {
-  MemoryBudget allowance("tests", 10);
-  auto most = allowance.take(8);
-  ASSERT_TRUE(most);
-  EXPECT_EQ(allowance.take(3).error().code, ErrorCode::too_many);
-  EXPECT_EQ(allowance.take(1, 2).error().code, ErrorCode::too_many) << "it would leave too little";
-  EXPECT_TRUE(allowance.take(2));
-  most->reset();
-  EXPECT_TRUE(allowance.take(10));
+TEST(MemoryBudget, ReservationIsReleasedWithItsHandle) {
+  MemoryBudget budget("tests", 10);
+  auto reservation = budget.reserve(8);
+  ASSERT_TRUE(reservation);
+  EXPECT_EQ(budget.reserve(3).error().code, ErrorCode::too_many);
+  EXPECT_EQ(budget.reserve(1, 2).error().code, ErrorCode::too_many) << "too little would remain";
+  EXPECT_TRUE(budget.reserve(2));
+  reservation->reset();
+  EXPECT_TRUE(budget.reserve(10));
 }
 
 }  // namespace

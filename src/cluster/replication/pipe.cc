@@ -19,13 +19,13 @@ void Pipe::wake(Waiter& waiter) {
 }
 
 io::Task<bool> Pipe::write(ConstBytes bytes) {
-  while (held_ >= capacity_ && !closed_) {
+  while (buffered_ >= capacity_ && !closed_) {
     if (!co_await wait(&writer_)) co_return false;
   }
   if (closed_) co_return false;
   if (!bytes.empty()) {
     pieces_.emplace_back(bytes.begin(), bytes.end());
-    held_ += bytes.size();
+    buffered_ += bytes.size();
     wake(reader_);
   }
   co_return true;
@@ -39,34 +39,34 @@ void Pipe::end() {
 void Pipe::close() {
   closed_ = true;
   pieces_.clear();
-  held_ = 0;
+  buffered_ = 0;
   at_ = 0;
   wake(writer_);
   wake(reader_);
 }
 
 io::Task<Result<std::size_t>> Pipe::read(Bytes out) {
-  while (held_ == 0 && !ended_ && !closed_) {
-    if (!co_await wait(&reader_)) co_return make_error(ErrorCode::cancelled, "the read of a pipe was cancelled");
+  while (buffered_ == 0 && !ended_ && !closed_) {
+    if (!co_await wait(&reader_)) co_return make_error(ErrorCode::cancelled, "cancelled while reading from a pipe");
   }
   if (closed_) co_return make_error(ErrorCode::disconnected, "the pipe is closed");
-  std::size_t given = 0;
-  while (given < out.size() && held_ > 0) {
+  std::size_t copied = 0;
+  while (copied < out.size() && buffered_ > 0) {
     auto& piece = pieces_.front();
-    const std::size_t count = std::min(out.size() - given, piece.size() - at_);
+    const std::size_t count = std::min(out.size() - copied, piece.size() - at_);
     std::copy_n(piece.begin() + static_cast<std::ptrdiff_t>(at_), count,
-                out.begin() + static_cast<std::ptrdiff_t>(given));
-    given += count;
+                out.begin() + static_cast<std::ptrdiff_t>(copied));
+    copied += count;
     at_ += count;
-    held_ -= count;
+    buffered_ -= count;
     if (at_ == piece.size()) {
       pieces_.pop_front();
       at_ = 0;
     }
   }
-  taken_ += given;
+  taken_ += copied;
   wake(writer_);
-  co_return given;
+  co_return copied;
 }
 
 // ---- Follower ---------------------------------------------------------------------------------------------------
@@ -77,36 +77,36 @@ Follower::Follower(blob::BlobStore& blobs, std::string file, std::uint64_t from,
       from_(from),
       at_(from),
       have_(have),
-      growth_(file_, std::numeric_limits<std::uint64_t>::max(), 0) {
-  growth_.grew(have);
+      partial_(file_, std::numeric_limits<std::uint64_t>::max()) {
+  partial_.advance(have);
 }
 
 io::Task<bool> Follower::write(ConstBytes bytes) {
   have_ += bytes.size();
-  growth_.grew(have_);
+  partial_.advance(have_);
   co_return !closed_;
 }
 
 void Follower::end() {
   ended_ = true;
-  growth_.end();
+  partial_.end();
 }
 
 void Follower::close() {
   closed_ = true;
-  growth_.end();
+  partial_.end();
 }
 
 io::Task<Result<std::size_t>> Follower::read(Bytes out) {
-  HANSA_CO_TRY(const std::uint64_t have, co_await growth_.beyond(at_));
-  if (closed_) co_return make_error(ErrorCode::disconnected, "nobody reads this upload any more");
+  HANSA_CO_TRY(const std::uint64_t have, co_await partial_.wait_for_written(at_));
+  if (closed_) co_return make_error(ErrorCode::disconnected, "the relay of this upload is closed");
   if (have <= at_) co_return std::size_t{0};
   if (!reader_) {
     HANSA_CO_TRY(reader_, co_await blobs_.read_staged(file_));
   }
   const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), have - at_));
   HANSA_CO_TRY(const std::size_t got, co_await reader_->read(at_, out.first(count)));
-  if (got == 0) co_return make_error(ErrorCode::disconnected, "the staged bytes are gone");
+  if (got == 0) co_return make_error(ErrorCode::disconnected, "the staged file of this upload is truncated");
   at_ += got;
   co_return got;
 }

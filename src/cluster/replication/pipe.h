@@ -1,7 +1,9 @@
-// Feed: bytes from one task to another that reads them as a ByteSource. One writer, one reader, on one executor.
+// A Feed passes bytes from one task to another, which reads them as a ByteSource. There are two kinds:
 //
-//   Pipe       from memory, a bounded number at a time
-//   Follower   from a staged file that the writer appends to, from any byte of it on: for a reader that has to catch up
+//   Pipe       buffers a bounded number of bytes in memory
+//   Follower   reads from a staged file while the writer appends to it, so the reader may start behind the writer
+//
+// Thread safety: one writer and one reader, both on the same executor.
 #pragma once
 
 #include <cstdint>
@@ -11,8 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "blob/fetch/partial_blob.h"
 #include "blob/store.h"
-#include "cluster/replication/partial_blob.h"
 #include "io/byte_source.h"
 #include "io/wait.h"
 
@@ -20,29 +22,30 @@ namespace hansa::cluster {
 
 class Feed : public io::ByteSource {
  public:
-  // False: nobody reads any more, or the wait was cancelled.
+  // Returns false if the feed is closed or the wait was cancelled.
   virtual io::Task<bool> write(ConstBytes bytes) = 0;
-  // No more bytes come; what waits is still read.
+  // Signals the end of the data. The reader still receives the bytes written so far.
   virtual void end() = 0;
-  // Nobody reads any more: a writer that waits goes on.
+  // Signals that the reader has stopped, and wakes a blocked writer.
   virtual void close() = 0;
 
+  // Returns the number of bytes read so far.
   virtual std::uint64_t taken() const = 0;
-  virtual bool starved() const = 0;  // the reader waits for the writer
+  virtual bool starved() const = 0;  // Returns true if the reader has consumed everything and depends on the writer.
 };
 
 class Pipe final : public Feed {
  public:
-  // At most `capacity` bytes, and one piece more, wait to be read.
+  // Buffers up to `capacity` bytes plus one write.
   explicit Pipe(std::size_t capacity) : capacity_(capacity) {}
 
-  // Copies `bytes`; waits while the pipe is full.
+  // Copies `bytes` into the buffer. Waits while the pipe is full.
   io::Task<bool> write(ConstBytes bytes) override;
   void end() override;
   void close() override;
   io::Task<Result<std::size_t>> read(Bytes out) override;
   std::uint64_t taken() const override { return taken_; }
-  bool starved() const override { return held_ == 0 && !ended_; }
+  bool starved() const override { return buffered_ == 0 && !ended_; }
 
  private:
   using Waiter = std::optional<io::Completion<bool>>;
@@ -51,8 +54,8 @@ class Pipe final : public Feed {
 
   const std::size_t capacity_;
   std::deque<std::vector<std::byte>> pieces_;
-  std::size_t at_ = 0;  // in the first piece
-  std::size_t held_ = 0;
+  std::size_t at_ = 0;  // The read offset in the first piece.
+  std::size_t buffered_ = 0;
   std::uint64_t taken_ = 0;
   bool ended_ = false;
   bool closed_ = false;
@@ -62,10 +65,11 @@ class Pipe final : public Feed {
 
 class Follower final : public Feed {
  public:
-  // The staged blob `file`, which has `have` bytes now, from byte `from` on. `blobs` outlives it.
+  // Reads the staged blob `file`, which currently has `have` bytes, from offset `from` on. `blobs` must outlive this
+  // object.
   Follower(blob::BlobStore& blobs, std::string file, std::uint64_t from, std::uint64_t have);
 
-  // The bytes are in the file already.
+  // Only counts the bytes. The caller must already have appended them to the file.
   io::Task<bool> write(ConstBytes bytes) override;
   void end() override;
   void close() override;
@@ -81,8 +85,8 @@ class Follower final : public Feed {
   std::uint64_t have_;
   bool ended_ = false;
   bool closed_ = false;
-  PartialBlob growth_;
-  std::shared_ptr<blob::StagedReader> reader_;  // once something was read
+  blob::PartialBlob partial_;
+  std::shared_ptr<blob::StagedReader> reader_;  // Opened by the first read.
 };
 
 }  // namespace hansa::cluster

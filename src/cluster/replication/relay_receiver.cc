@@ -1,10 +1,11 @@
-// What this node keeps of its peers' uploads.
+// The receiver's side of relays. It stages the uploads of peers on this node.
 #include <algorithm>
 #include <cstring>
 #include <nlohmann/json.hpp>
 
-#include "cluster/replication/copies_parts.h"
 #include "cluster/json_fields.h"
+#include "cluster/replication/blob_transfer.h"
+#include "cluster/replication/blob_wire.h"
 #include "cluster/replication/relay.h"
 #include "io/stall_timeout.h"
 
@@ -12,51 +13,52 @@ namespace hansa::cluster {
 namespace {
 
 constexpr io::Duration expire_interval = std::chrono::minutes(1);
-constexpr io::Duration wanted_interval = std::chrono::milliseconds(100);  // of looking whether it is to leave off
-constexpr std::size_t max_id = 128;                                       // characters
+// How often a running append checks whether take_over() wants it to stop.
+constexpr io::Duration interrupt_poll_interval = std::chrono::milliseconds(100);
+constexpr std::size_t max_upload_id_length = 128;  // characters
 
-struct Asked {
+struct RelayArguments {
   RelayedUpload upload;
   std::optional<oci::Digest> digest;
-  std::uint64_t number = 0;  // offset or size
+  std::uint64_t number = 0;  // The offset or the size, depending on the verb.
 };
 
-Result<Asked> read_asked(std::string_view text, const char* number) {
+Result<RelayArguments> decode_relay_arguments(std::string_view text, const char* number) {
   const auto json = nlohmann::json::parse(text, nullptr, false);
   auto id = json.is_object() ? text_in(json, "id") : std::nullopt;
-  if (!id || id->empty() || id->size() > max_id) {
-    return make_error(ErrorCode::invalid, Subject::request, "a member sent a malformed request about an upload");
+  if (!id || id->empty() || id->size() > max_upload_id_length) {
+    return make_error(ErrorCode::invalid, Subject::request, "a peer sent a malformed relay request");
   }
-  Asked asked;
-  asked.upload.id = *std::move(id);
-  asked.upload.term = number_in(json, "term").value_or(0);
-  asked.upload.keep = flag_in(json, "keep");
+  RelayArguments arguments;
+  arguments.upload.id = *std::move(id);
+  arguments.upload.term = number_in(json, "term").value_or(0);
+  arguments.upload.keep = flag_in(json, "keep");
   if (json.contains("algorithm")) {
-    HANSA_TRY(asked.upload.algorithm, oci::parse_algorithm(text_in(json, "algorithm").value_or("")));
+    HANSA_TRY(arguments.upload.algorithm, oci::parse_algorithm(text_in(json, "algorithm").value_or("")));
   }
   if (json.contains("digest")) {
-    HANSA_TRY(asked.digest, oci::Digest::parse(text_in(json, "digest").value_or("")));
+    HANSA_TRY(arguments.digest, oci::Digest::parse(text_in(json, "digest").value_or("")));
   }
-  asked.number = number_in(json, number).value_or(0);
-  return asked;
+  arguments.number = number_in(json, number).value_or(0);
+  return arguments;
 }
 
-bool is_failed_disk(ErrorCode code) {
+bool is_disk_error(ErrorCode code) {
   return code == ErrorCode::io || code == ErrorCode::out_of_space;
 }
 
-Error under_way() {
-  return make_error(ErrorCode::unavailable, Subject::upload, "another request of this upload is under way");
+Error upload_busy() {
+  return make_error(ErrorCode::unavailable, Subject::upload, "another request for this upload is in progress");
 }
 
-Error not_kept() {
-  return make_error(ErrorCode::not_found, Subject::upload, "this member keeps nothing of that upload");
+Error upload_not_received() {
+  return make_error(ErrorCode::not_found, Subject::upload, "this member has no data for the relayed upload");
 }
 
-// A body without its first bytes, which are here already.
-class Rest final : public io::ByteSource {
+// Skips the first bytes of a body, which this node already has.
+class SkippingSource final : public io::ByteSource {
  public:
-  Rest(std::shared_ptr<io::ByteSource> body, std::uint64_t skip) : body_(std::move(body)), left_(skip) {}
+  SkippingSource(std::shared_ptr<io::ByteSource> body, std::uint64_t skip) : body_(std::move(body)), left_(skip) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     while (true) {
@@ -68,7 +70,7 @@ class Rest final : public io::ByteSource {
       co_return got - skipped;
     }
   }
-  std::uint64_t left() const { return left_; }  // bytes to skip
+  std::uint64_t left() const { return left_; }  // Returns the number of bytes still to skip.
 
  private:
   const std::shared_ptr<io::ByteSource> body_;
@@ -94,19 +96,20 @@ bool Relays::is_staging(const std::string& id) const {
   return received_.contains(id);
 }
 
-std::optional<Relays::Kept> Relays::kept(const std::string& id) const {
+std::optional<Relays::ReceivedState> Relays::find_received(const std::string& id) const {
   const MutexLock guard(mutex_);
   const auto known = received_.find(id);
   if (known == received_.end() || known->second->staged == nullptr) return std::nullopt;
-  return Kept{.term = known->second->upload.term, .size = known->second->size};
+  return ReceivedState{.term = known->second->upload.term, .size = known->second->size};
 }
 
-// ---- one request --------------------------------------------------------------------------------------------------
+// ---- Exclusive use of a received upload -------------------------------------------------------------------------
 
-// Busy for the caller; made when the upload begins. A sender that begins anew finds what it had sent: that may be the
-// only other copy of what a client was told to be there, until all has come again.
-io::Task<Result<std::shared_ptr<Relays::Received>>> Relays::take(io::NodeId from, RelayedUpload upload,
-                                                                 std::uint64_t offset) {
+// Returns the entry of the upload, marked busy for the caller, and creates it if the upload is new. If the same sender
+// restarts at offset 0, the staged bytes are kept. They may be the only other replica of bytes that were acknowledged
+// to the client.
+io::Task<Result<std::shared_ptr<Relays::Received>>> Relays::acquire(io::NodeId from, RelayedUpload upload,
+                                                                    std::uint64_t offset) {
   std::shared_ptr<Received> received;
   std::shared_ptr<Received> old;
   {
@@ -114,9 +117,9 @@ io::Task<Result<std::shared_ptr<Relays::Received>>> Relays::take(io::NodeId from
     auto& slot = received_[upload.id];
     if (slot) {
       if (upload.term < slot->upload.term) {
-        co_return make_error(ErrorCode::conflict, Subject::upload, "another member has taken this upload up since");
+        co_return make_error(ErrorCode::conflict, Subject::upload, "another member has taken over this upload");
       }
-      if (slot->busy) co_return under_way();
+      if (slot->busy) co_return upload_busy();
       slot->busy = true;
       if (slot->from == from && slot->upload.term == upload.term && (slot->size == offset || offset == 0)) {
         co_return slot;
@@ -124,11 +127,11 @@ io::Task<Result<std::shared_ptr<Relays::Received>>> Relays::take(io::NodeId from
       old = slot;
     } else if (received_.size() > options_.max_received) {
       received_.erase(upload.id);
-      co_return make_error(ErrorCode::too_many, "this member keeps as many uploads of others as it may");
+      co_return make_error(ErrorCode::too_many, "this member has reached its limit of relayed uploads");
     }
     if (old && offset != 0) {
       old->busy = false;
-      co_return make_error(ErrorCode::range, Subject::upload, "the bytes do not follow on those that are here");
+      co_return make_error(ErrorCode::range, Subject::upload, "the offset does not match the bytes received so far");
     }
     received = std::make_shared<Received>();
     received->from = std::move(from);
@@ -136,7 +139,7 @@ io::Task<Result<std::shared_ptr<Relays::Received>>> Relays::take(io::NodeId from
     slot = received;
   }
   if (old) old->staged.reset();
-  auto made = co_await make(received, offset);
+  auto made = co_await create_staged_file(received, offset);
   if (!made) {
     forget(received->upload.id);
     co_return std::move(made).error();
@@ -144,17 +147,17 @@ io::Task<Result<std::shared_ptr<Relays::Received>>> Relays::take(io::NodeId from
   co_return received;
 }
 
-io::Task<Result<void>> Relays::make(std::shared_ptr<Received> received, std::uint64_t offset) {
+io::Task<Result<void>> Relays::create_staged_file(std::shared_ptr<Received> received, std::uint64_t offset) {
   const RelayedUpload& upload = received->upload;
-  if (make_way_) {
-    HANSA_CO_CHECK(co_await make_way_(received->from, upload.id, upload.term));
+  if (conflict_check_) {
+    HANSA_CO_CHECK(co_await conflict_check_(received->from, upload.id, upload.term));
   }
-  if (offset != 0) co_return not_kept();
-  auto staged = co_await p_.blobs.create_staged(upload.id, upload.algorithm);
+  if (offset != 0) co_return upload_not_received();
+  auto staged = co_await ports_.blobs.create_staged(upload.id, upload.algorithm);
   if (!staged && staged.error().code == ErrorCode::exists) {
-    // An older part of it, which was replaced, or was left by an earlier process.
-    HANSA_CO_CHECK(co_await p_.blobs.discard_staged(upload.id));
-    staged = co_await p_.blobs.create_staged(upload.id, upload.algorithm);
+    // The file belongs to a replaced relay of this upload or to an earlier run of the process.
+    HANSA_CO_CHECK(co_await ports_.blobs.discard_staged(upload.id));
+    staged = co_await ports_.blobs.create_staged(upload.id, upload.algorithm);
   }
   if (!staged) co_return std::move(staged).error();
   const MutexLock guard(mutex_);
@@ -162,59 +165,63 @@ io::Task<Result<void>> Relays::make(std::shared_ptr<Received> received, std::uin
   co_return Result<void>{};
 }
 
-// What is here, busy for the caller.
-Result<std::shared_ptr<Relays::Received>> Relays::take_known(const io::NodeId& from, const std::string& id) {
+// Returns the existing entry of the upload, marked busy for the caller.
+Result<std::shared_ptr<Relays::Received>> Relays::acquire_existing(const io::NodeId& from, const std::string& id) {
   const MutexLock guard(mutex_);
   const auto known = received_.find(id);
-  if (known == received_.end() || known->second->from != from) return not_kept();
-  if (known->second->busy) return under_way();
+  if (known == received_.end() || known->second->from != from) return upload_not_received();
+  if (known->second->busy) return upload_busy();
   known->second->busy = true;
   return known->second;
 }
 
-void Relays::give_back(Received& received) {
+void Relays::release(Received& received) {
   std::vector<io::Completion<bool>> waiting;
   {
     const MutexLock guard(mutex_);
     received.busy = false;
-    received.wanted = false;  // whoever waits is told below, or has given up; the next sender is not to be cut off
+    // The waiters are woken below or have timed out, so the next append must not be interrupted.
+    received.interrupted = false;
     received.size = received.staged->size();
-    received.used = p_.clock.monotonic();
+    received.used = ports_.clock.monotonic();
     waiting.swap(received.waiting);
   }
   for (const auto& one : waiting) one.complete(true);
 }
 
 void Relays::forget(const std::string& id) {
-  std::shared_ptr<Received> gone;
+  std::shared_ptr<Received> removed;
   {
     const MutexLock guard(mutex_);
     const auto known = received_.find(id);
-    gone = std::move(known->second);
+    removed = std::move(known->second);
     received_.erase(known);
   }
-  for (const auto& one : gone->waiting) one.complete(true);
+  for (const auto& one : removed->waiting) one.complete(true);
 }
 
-// Of one that is busy for the caller.
+// The caller must have marked the entry busy.
 io::Task<void> Relays::discard(std::shared_ptr<Received> received) {
   {
     const MutexLock guard(mutex_);
     received->staged.reset();
   }
-  auto gone = co_await p_.blobs.discard_staged(received->upload.id);
-  if (!gone) p_.log.warn("cannot remove a peer's upload", {{"error", gone.error().message}});
+  auto removed = co_await ports_.blobs.discard_staged(received->upload.id);
+  if (!removed)
+    ports_.log.warn("failed to remove the staged file of a relayed upload", {{"error", removed.error().message}});
   forget(received->upload.id);
 }
 
-io::Task<Result<void>> Relays::take_in(std::shared_ptr<Received> received, std::shared_ptr<io::ByteSource> body) {
-  io::StallLimit limit = [] { return wanted_interval; };
-  io::ProgressCounter progress = [received, beat = std::uint64_t{0}]() mutable { return received->wanted ? 0 : ++beat; };
-  auto append = append_stream(std::move(body), received->staged, options_.body_limit);
+io::Task<Result<void>> Relays::append_body(std::shared_ptr<Received> received, std::shared_ptr<io::ByteSource> body) {
+  io::StallLimit limit = [] { return interrupt_poll_interval; };
+  io::ProgressCounter progress = [received, beat = std::uint64_t{0}]() mutable {
+    return received->interrupted ? 0 : ++beat;
+  };
+  auto append = append_stream(std::move(body), received->staged, options_.body_timeout);
   co_return co_await io::with_stall_timeout(std::move(limit), std::move(progress), std::move(append));
 }
 
-io::Task<Result<Relays::Taken>> Relays::take_over(std::string id) {
+io::Task<Result<Relays::TakenUpload>> Relays::take_over(std::string id) {
   while (true) {
     {
       const MutexLock guard(mutex_);
@@ -223,16 +230,16 @@ io::Task<Result<Relays::Taken>> Relays::take_over(std::string id) {
       if (is_new) slot = std::make_shared<Received>();
       if (is_new || !slot->busy) {
         slot->busy = true;
-        co_return Taken{.staged = std::move(slot->staged),
-                        .place = {slot.get(), [this, id](const void*) { forget(id); }}};
+        co_return TakenUpload{.staged = std::move(slot->staged),
+                              .place = {slot.get(), [this, id](const void*) { forget(id); }}};
       }
     }
-    HANSA_CO_CHECK(co_await io::with_deadline(options_.take_over_limit, given_back(id)));
+    HANSA_CO_CHECK(co_await io::with_deadline(options_.take_over_timeout, interrupt_and_wait(id)));
   }
 }
 
-// Whoever appends to it leaves off.
-io::Task<Result<void>> Relays::given_back(std::string id) {
+// Interrupts a running append and waits until the entry is no longer busy.
+io::Task<Result<void>> Relays::interrupt_and_wait(std::string id) {
   auto wait = io::wait_for<bool>([this, &id](io::Completion<bool> done) -> io::Work {
     const MutexLock guard(mutex_);
     const auto known = received_.find(id);
@@ -240,68 +247,72 @@ io::Task<Result<void>> Relays::given_back(std::string id) {
       done.complete(true);
       return nullptr;
     }
-    known->second->wanted = true;
+    known->second->interrupted = true;
     known->second->waiting.push_back(done);
     return [done] { done.complete(false); };
   });
   const bool done = co_await wait;
-  if (!done) co_return make_error(ErrorCode::cancelled, "cancelled while a sender was cut off");
+  if (!done) co_return make_error(ErrorCode::cancelled, "cancelled while waiting for a relay to stop");
   co_return Result<void>{};
 }
 
-// ---- the verbs --------------------------------------------------------------------------------------------------
+// ---- Verb handlers ----------------------------------------------------------------------------------------------
 
 io::Task<Result<io::PeerResponse>> Relays::on_append(io::NodeId from, io::PeerRequest request) {
-  HANSA_CO_TRY(auto asked, read_asked(request.arguments, "offset"));
-  HANSA_CO_TRY(auto received, co_await take(std::move(from), std::move(asked.upload), asked.number));
+  HANSA_CO_TRY(auto arguments, decode_relay_arguments(request.arguments, "offset"));
+  HANSA_CO_TRY(auto received, co_await acquire(std::move(from), std::move(arguments.upload), arguments.number));
   Result<void> done;
   bool fits = true;
   if (request.body != nullptr) {
-    const auto rest = std::make_shared<Rest>(std::move(request.body), received->staged->size() - asked.number);
-    done = co_await take_in(received, rest);
+    const auto rest =
+        std::make_shared<SkippingSource>(std::move(request.body), received->staged->size() - arguments.number);
+    done = co_await append_body(received, rest);
     fits = !done || rest->left() == 0;
   }
-  if (!fits) done = make_error(ErrorCode::range, Subject::upload, "this member has more of the upload than was sent");
-  // The sender or its client broke off, or the upload is taken over: what came is of use. A failed disk's is not.
-  const bool of_use = done || (fits && received->upload.keep && !is_failed_disk(done.error().code));
+  if (!fits)
+    done = make_error(ErrorCode::range, Subject::upload, "this member has more bytes of the upload than were sent");
+  // The received bytes stay useful if the sender or its client disconnected or the upload is being taken over, but not
+  // after a disk error.
+  const bool keep_staged = done || (fits && received->upload.keep && !is_disk_error(done.error().code));
   const std::uint64_t size = received->staged->size();
-  if (of_use) {
-    give_back(*received);
+  if (keep_staged) {
+    release(*received);
   } else {
     co_await discard(std::move(received));
   }
   if (!done) co_return std::move(done).error();
-  co_return io::PeerResponse{.result = wire::size_text(size), .body = nullptr};
+  co_return io::PeerResponse{.result = wire::encode_size(size), .body = nullptr};
 }
 
 io::Task<Result<io::PeerResponse>> Relays::on_finish(io::NodeId from, io::PeerRequest request) {
-  HANSA_CO_TRY(const auto asked, read_asked(request.arguments, "size"));
-  if (!asked.digest) co_return make_error(ErrorCode::invalid, Subject::request, "an upload ends with its digest");
-  HANSA_CO_TRY(auto received, take_known(from, asked.upload.id));
-  Result<blob::Receipt> finished = make_error(ErrorCode::range, Subject::upload, "this member has other bytes of it");
-  if (received->staged->size() == asked.number) {
-    finished = co_await p_.blobs.finish(received->staged, *asked.digest);
+  HANSA_CO_TRY(const auto arguments, decode_relay_arguments(request.arguments, "size"));
+  if (!arguments.digest) co_return make_error(ErrorCode::invalid, Subject::request, "relay.finish requires a digest");
+  HANSA_CO_TRY(auto received, acquire_existing(from, arguments.upload.id));
+  Result<blob::DurabilityReceipt> finished =
+      make_error(ErrorCode::range, Subject::upload, "the relayed upload has a different size on this member");
+  if (received->staged->size() == arguments.number) {
+    finished = co_await ports_.blobs.finish(received->staged, *arguments.digest);
   }
-  // What is stored is no staged file any more; what is not is of no use.
+  // After a success the staged file no longer exists, and after a failure it is useless.
   co_await discard(std::move(received));
   if (!finished) co_return std::move(finished).error();
-  co_return io::PeerResponse{.result = wire::receipt_text(*finished), .body = nullptr};
+  co_return io::PeerResponse{.result = wire::encode_receipt(*finished), .body = nullptr};
 }
 
 io::Task<Result<io::PeerResponse>> Relays::on_drop(io::NodeId from, io::PeerRequest request) {
-  HANSA_CO_TRY(const auto asked, read_asked(request.arguments, "offset"));
-  HANSA_CO_TRY(auto received, take_known(from, asked.upload.id));
+  HANSA_CO_TRY(const auto arguments, decode_relay_arguments(request.arguments, "offset"));
+  HANSA_CO_TRY(auto received, acquire_existing(from, arguments.upload.id));
   co_await discard(std::move(received));
-  co_return io::PeerResponse{.result = wire::size_text(0), .body = nullptr};
+  co_return io::PeerResponse{.result = wire::encode_size(0), .body = nullptr};
 }
 
 io::Task<void> Relays::expire() {
   std::vector<std::shared_ptr<Received>> idle;
   {
     const MutexLock guard(mutex_);
-    const io::MonotonicTime now = p_.clock.monotonic();
+    const io::MonotonicTime now = ports_.clock.monotonic();
     for (const auto& [id, received] : received_) {
-      if (received->busy || now - received->used < options_.idle_limit) continue;
+      if (received->busy || now - received->used < options_.idle_timeout) continue;
       received->busy = true;
       idle.push_back(received);
     }

@@ -10,64 +10,67 @@ namespace hansa::cluster {
 namespace {
 
 constexpr io::Duration round_interval = std::chrono::milliseconds(200);
-constexpr io::Duration full_disk_pause = std::chrono::seconds(10);  // each try would fetch until the disk is full
+// Each attempt downloads until the disk is full again, so attempts must be rare.
+constexpr io::Duration full_disk_pause = std::chrono::seconds(10);
 constexpr io::Duration outage_pause = std::chrono::seconds(1);
-constexpr io::Duration unloaded_patience = std::chrono::minutes(1);
-constexpr std::size_t outage_failures = 50;  // in a row: nobody gives anything, not one blob
-constexpr std::size_t scan_page = 200;       // rows in one transaction (trap T7)
+constexpr io::Duration unloaded_timeout = std::chrono::minutes(1);
+// This many failed fetches in a row mean that the peers are unreachable. Backfill then pauses for outage_pause.
+constexpr std::size_t outage_failures = 50;
+constexpr std::size_t scan_page = 200;  // The rows per read transaction. Transactions must stay short (T7).
 
-bool is_news(catalog::KeyKind kind) {
+bool changes_content(catalog::KeyKind kind) {
   using enum catalog::KeyKind;
-  return kind == repo || kind == manifest || kind == tag || kind == link || kind == tombstone;
+  return kind == delete_guard || kind == manifest || kind == tag || kind == link || kind == tombstone;
 }
 
-bool names(catalog::KeyKind kind) {
+bool references_blobs(catalog::KeyKind kind) {
   return kind == catalog::KeyKind::manifest || kind == catalog::KeyKind::link || kind == catalog::KeyKind::tombstone;
 }
 
-Error not_yet(std::string why) {
-  return make_error(ErrorCode::unavailable, std::move(why));
+Error not_yet(std::string message) {
+  return make_error(ErrorCode::unavailable, std::move(message));
 }
 
-Missing::Blob blob_of(catalog::Snapshot& view, const oci::Digest& digest) {
-  return {.digest = digest, .since = view.since_of(digest).value_or(0), .size = view.size_of(digest).value_or(0)};
+MissingBlobs::Blob blob_of(catalog::Snapshot& view, const oci::Digest& digest) {
+  return {
+      .digest = digest, .since = view.referenced_since(digest).value_or(0), .size = view.size_of(digest).value_or(0)};
 }
 
-// The digests that a record names.
-struct Names {
+// The digests that a record references.
+struct RecordReferences {
   std::vector<oci::Digest> digests;
-  bool more_in_body = false;  // the references are too many for the record
+  bool more_in_body = false;  // The record was too small for the references, so they are only in the manifest body.
 };
 
-Result<Names> named_by(std::string_view key, std::string_view value) {
+Result<RecordReferences> references_of(std::string_view key, std::string_view value) {
   const catalog::KeyParts parts = catalog::split_key(key);
   HANSA_TRY(oci::Digest own, oci::Digest::parse(parts.rest));
-  Names names;
+  RecordReferences references;
   if (parts.kind == catalog::KeyKind::link) {
     HANSA_TRY(const auto link, catalog::decode_link(value));
-    if (!link.gone) names.digests.push_back(std::move(own));
-    return names;
+    if (!link.gone) references.digests.push_back(std::move(own));
+    return references;
   }
-  names.digests.push_back(std::move(own));
+  references.digests.push_back(std::move(own));
   catalog::ManifestRecord record;
   if (parts.kind == catalog::KeyKind::manifest) {
     HANSA_TRY(record, catalog::decode_manifest(value));
   } else {
     HANSA_TRY(auto tombstone, catalog::decode_tombstone(value));
-    record = std::move(tombstone.was);
+    record = std::move(tombstone.manifest);
   }
-  names.more_in_body = record.details_in_body;
+  references.more_in_body = record.details_in_body;
   for (const catalog::ReferenceItem& item : record.references) {
-    if (item.kind != catalog::ReferenceKind::foreign) names.digests.push_back(item.descriptor.digest);
+    if (item.kind != catalog::ReferenceKind::foreign) references.digests.push_back(item.descriptor.digest);
   }
-  return names;
+  return references;
 }
 
 }  // namespace
 
 void Replicator::run(io::TaskScope& scope) {
   scope_ = &scope;
-  scope.spawn("holds", loop());
+  scope.spawn("replicator", loop());
 }
 
 void Replicator::note_lost(const oci::Digest& digest) {
@@ -78,8 +81,8 @@ void Replicator::note_lost(const oci::Digest& digest) {
 
 void Replicator::note_absent(const oci::Digest& digest) {
   const MutexLock lock(mutex_);
-  // One that is filled knows what it lacks.
-  if (progress_.scanned && progress_.owed == 0) absent_.push_back(digest);
+  // A node that is still scanning or backfilling finds its missing blobs by itself.
+  if (progress_.scanned && progress_.pending == 0) absent_.push_back(digest);
 }
 
 ReplicationProgress Replicator::progress() const {
@@ -87,59 +90,61 @@ ReplicationProgress Replicator::progress() const {
   return progress_;
 }
 
-void Replicator::show_progress() {
-  pace_.note(ports_.clock.monotonic(), filled_bytes_);
+void Replicator::update_progress() {
+  throughput_.note(ports_.clock.monotonic(), backfilled_bytes_);
   const MutexLock lock(mutex_);
   progress_.scanned = scanned_;
-  progress_.owed = missing_.owed();
-  progress_.but = missing_.left_out_count();
+  progress_.pending = missing_.pending_count();
+  progress_.exceptions = missing_.exception_count();
   progress_.bytes = missing_.bytes();
-  progress_.filled = filled_;
-  progress_.filled_bytes = filled_bytes_;
-  progress_.left = scanned_ ? pace_.left(missing_.bytes()) : std::nullopt;
+  progress_.backfilled_blobs = backfilled_blobs_;
+  progress_.backfilled_bytes = backfilled_bytes_;
+  progress_.time_left = scanned_ ? throughput_.time_for(missing_.bytes()) : std::nullopt;
 }
 
 io::Task<void> Replicator::loop() {
   while (true) {
     auto done = co_await round();
     if (!done && done.error().code == ErrorCode::cancelled) co_return;
-    if (!done) ports_.log.warn("the mark of this disk does not move", {{"error", done.error().message}});
-    start_fills();
-    show_progress();
+    if (!done)
+      ports_.log.warn("failed to advance the replication watermark; retrying", {{"error", done.error().message}});
+    start_backfills();
+    update_progress();
     auto slept = co_await io::sleep_for(done ? round_interval : publish_interval);
     if (!slept) co_return;
   }
 }
 
 io::Task<Result<void>> Replicator::round() {
-  if (!subscription_ || must_recall()) HANSA_CO_CHECK(follow());
-  const bool believed = !ports_.believed || ports_.believed();  // before what the check found is taken
-  take_lost();
-  if (urgent_) HANSA_CO_CHECK(co_await publish(believed));
+  if (!subscription_ || must_reload()) HANSA_CO_CHECK(follow());
+  // Read this before process_lost(), so that all losses that the verification found are processed below.
+  const bool verified = !ports_.files_verified || ports_.files_verified();
+  process_lost();
+  if (urgent_) HANSA_CO_CHECK(co_await publish(verified));
   if (!scanned_) HANSA_CO_CHECK(co_await scan());
-  HANSA_CO_CHECK(co_await take_feed());
-  HANSA_CO_CHECK(co_await take_unread());
-  HANSA_CO_CHECK(co_await take_absent());
-  co_return co_await publish(believed);
+  HANSA_CO_CHECK(co_await process_feed());
+  HANSA_CO_CHECK(co_await process_unread());
+  HANSA_CO_CHECK(co_await process_absent());
+  co_return co_await publish(verified);
 }
 
-io::Task<Result<void>> Replicator::take_absent() {
+io::Task<Result<void>> Replicator::process_absent() {
   std::vector<oci::Digest> absent;
   {
     const MutexLock lock(mutex_);
     absent.swap(absent_);
   }
-  for (oci::Digest& digest : absent) HANSA_CO_CHECK(co_await want(std::move(digest), taken_));
+  for (oci::Digest& digest : absent) HANSA_CO_CHECK(co_await check_blob(std::move(digest), checked_revision_));
   co_return Result<void>{};
 }
 
-// The next round does.
-void Replicator::look_anew() {
+// The scan runs in the next round.
+void Replicator::request_rescan() {
   scanned_ = false;
   scan_again_ = true;
 }
 
-void Replicator::take_lost() {
+void Replicator::process_lost() {
   std::vector<oci::Digest> lost;
   {
     const MutexLock lock(mutex_);
@@ -148,35 +153,37 @@ void Replicator::take_lost() {
   if (lost.empty()) return;
   auto view = ports_.catalog.snapshot();
   for (const oci::Digest& digest : lost) {
-    // While the catalog cannot be asked it counts as named before everything, and the mark names it nonetheless.
-    missing_.lose(view ? blob_of(*view, digest) : Missing::Blob{.digest = digest}, ports_.clock.monotonic());
+    // If the view cannot be read, the blob is treated as referenced since revision 0 and still becomes an exception.
+    missing_.add_lost(view ? blob_of(*view, digest) : MissingBlobs::Blob{.digest = digest}, ports_.clock.monotonic());
     urgent_ = true;
   }
 }
 
-// While a scan runs, which takes minutes where there are many blobs: what is lost is said, what is pushed is taken from
-// the feed, and what is missing is fetched, as between two rounds.
-io::Task<Result<void>> Replicator::keep_up() {
-  if (ports_.clock.monotonic() < keep_up_from_) co_return Result<void>{};
-  if (must_recall()) co_return not_yet("the metadata store went back in time; everything is looked at anew");
-  take_lost();
-  Result<void> said;
-  if (urgent_) said = co_await publish(false);
-  if (!said && said.error().code == ErrorCode::cancelled) co_return said;
-  // The scan goes on all the same: it needs this node's view alone.
-  if (!said) ports_.log.warn("the mark of this disk cannot be taken back", {{"error", said.error().message}});
-  HANSA_CO_CHECK(co_await take_feed());
-  start_fills();
-  show_progress();
-  keep_up_from_ = ports_.clock.monotonic() + (said ? round_interval : publish_interval);
+// A scan of many blobs takes minutes. Meanwhile, this does the work of a normal round: it publishes losses, processes
+// the feed and starts backfills.
+io::Task<Result<void>> Replicator::do_mid_scan_work() {
+  if (ports_.clock.monotonic() < next_mid_scan_work_) co_return Result<void>{};
+  if (must_reload()) co_return not_yet("the metadata store was rolled back; rescanning all blobs");
+  process_lost();
+  Result<void> result;
+  if (urgent_) result = co_await publish(false);
+  if (!result && result.error().code == ErrorCode::cancelled) co_return result;
+  // The scan continues after a failure, because it needs only the local view.
+  if (!result)
+    ports_.log.warn("failed to remove lost blobs from the replication watermark; retrying",
+                    {{"error", result.error().message}});
+  HANSA_CO_CHECK(co_await process_feed());
+  start_backfills();
+  update_progress();
+  next_mid_scan_work_ = ports_.clock.monotonic() + (result ? round_interval : publish_interval);
   co_return Result<void>{};
 }
 
-// ---- what is named ----------------------------------------------------------------------------------------------
+// ---- Finding referenced blobs ---------------------------------------------------------------------------------
 
-bool Replicator::must_recall() const {
+bool Replicator::must_reload() const {
   const MutexLock lock(mutex_);
-  return must_recall_;
+  return must_reload_;
 }
 
 Result<void> Replicator::follow() {
@@ -185,57 +192,59 @@ Result<void> Replicator::follow() {
   {
     HANSA_TRY(auto view, ports_.catalog.snapshot());
     from = view.revision();
-    if (must_recall() || from < taken_) HANSA_CHECK(recall(view));
+    if (must_reload() || from < checked_revision_) HANSA_CHECK(reload(view));
   }
   const auto listener = [this](const meta::ChangeSet& changes) {
     const MutexLock lock(mutex_);
-    // Read anew without a word about what went, as after a restore: or it went back in time before our eyes (H2).
-    must_recall_ = must_recall_ || changes.more || changes.revision < fed_;
+    // The view was reloaded without a list of changes, as after a restore, or its revision decreased. In both cases the
+    // store may have been rolled back (H2).
+    must_reload_ = must_reload_ || changes.more || changes.revision < feed_revision_;
     if (changes.more) {
       overflow_ = true;
-      fed_news_ = std::max(fed_news_, changes.revision);
+      feed_content_revision_ = std::max(feed_content_revision_, changes.revision);
     }
     for (const meta::Change& change : changes.changes) {
       const catalog::KeyKind kind = catalog::split_key(change.now.key).kind;
-      if (is_news(kind)) fed_news_ = std::max(fed_news_, changes.revision);
-      if (change.deleted || !names(kind)) continue;
+      if (changes_content(kind)) feed_content_revision_ = std::max(feed_content_revision_, changes.revision);
+      if (change.deleted || !references_blobs(kind)) continue;
       overflow_ = overflow_ || feed_.size() >= max_feed_queue;
       if (!overflow_) feed_.push_back({changes.revision, change.now.key, change.now.value});
     }
-    fed_ = std::max(fed_, changes.revision);
+    feed_revision_ = std::max(feed_revision_, changes.revision);
   };
   {
     const MutexLock lock(mutex_);
-    fed_ = from;
+    feed_revision_ = from;
   }
   HANSA_TRY(subscription_, ports_.store.follow(from, listener));
   return {};
 }
 
-// At the start, and when the store went back in time (H2): revisions that were known before are of another past, and
-// count for nothing. The mark that the store has stands until another takes its place; what it leaves out stays left
-// out until that was looked for.
-Result<void> Replicator::recall(catalog::Snapshot& view) {
-  HANSA_TRY(auto stored, view.holds(ports_.node));
-  const auto known = missing_.left_out();  // as lost as before
+// Resets all state from the stored watermark. Runs at startup and after a rollback of the store, when the revisions
+// seen earlier belong to another history (H2). The stored watermark applies until a new one replaces it, and its
+// exceptions remain until their blobs are checked.
+Result<void> Replicator::reload(catalog::Snapshot& view) {
+  HANSA_TRY(auto stored, view.watermark(ports_.node));
+  const auto known = missing_.exceptions();  // These blobs are still missing.
   {
     const MutexLock lock(mutex_);
-    must_recall_ = overflow_ = false;
+    must_reload_ = overflow_ = false;
     feed_.clear();
-    fed_news_ = 0;
+    feed_content_revision_ = 0;
     lost_.insert(lost_.end(), known.begin(), known.end());
   }
   missing_ = {};
   unread_.clear();
   scanned_ = false;
-  taken_ = relevant_ = put_relevant_ = 0;
-  put_ = {};
-  put_layout_ = put_left_out_ = 0;
+  checked_revision_ = content_revision_ = published_content_revision_ = 0;
+  published_ = {};
+  published_layout_ = published_exception_changes_ = 0;
   if (!stored || stored->record.disk != ports_.disk) return {};
-  put_ = std::move(stored->record);
-  put_.extra.clear();  // kept by the planner, as it is then
-  for (const oci::Digest& digest : put_.but) missing_.lose(blob_of(view, digest), ports_.clock.monotonic());
-  put_left_out_ = missing_.left_out_changes();
+  published_ = std::move(stored->record);
+  published_.extra.clear();  // The planner carries over the stored value.
+  for (const oci::Digest& digest : published_.exceptions)
+    missing_.add_lost(blob_of(view, digest), ports_.clock.monotonic());
+  published_exception_changes_ = missing_.exception_changes();
   return {};
 }
 
@@ -245,9 +254,9 @@ io::Task<Result<void>> Replicator::scan() {
   {
     HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
     HANSA_CO_TRY(const auto some, view.unloaded(1));
-    // What such a manifest refers to is not in the view, so that "everything" is not known (H15). One that is lost for
-    // good does not keep the rest from being fetched.
-    if (!some.empty()) unloaded = "references of " + some.front().digest.text() + " are not loaded";
+    // The view lacks the references of an unloaded manifest, so a scan cannot be complete (H15). After unloaded_timeout
+    // the scan runs anyway, so that one permanently lost manifest does not block the backfill of all other blobs.
+    if (!some.empty()) unloaded = "the references of manifest " + some.front().digest.text() + " are not loaded yet";
     began = view.revision();
   }
   const io::MonotonicTime now = ports_.clock.monotonic();
@@ -255,189 +264,192 @@ io::Task<Result<void>> Replicator::scan() {
     unloaded_since_.reset();
   } else {
     if (!unloaded_since_) unloaded_since_ = now;
-    if (now - *unloaded_since_ < unloaded_patience) co_return not_yet(std::move(unloaded));
+    if (now - *unloaded_since_ < unloaded_timeout) co_return not_yet(std::move(unloaded));
     unloaded_since_ = now;
   }
   scan_again_ = false;
   std::optional<std::int64_t> after = 0;
   while (after) {
-    catalog::NamedPage page;
+    catalog::DigestPage page;
     {
       HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-      HANSA_CO_TRY(page, view.named(*after, scan_page));
+      HANSA_CO_TRY(page, view.referenced_digests(*after, scan_page));
     }
     after = page.next;
     for (const oci::Digest& digest : page.digests) {
-      HANSA_CO_CHECK(co_await want(digest, began));
-      HANSA_CO_CHECK(co_await keep_up());
+      HANSA_CO_CHECK(co_await check_blob(digest, began));
+      HANSA_CO_CHECK(co_await do_mid_scan_work());
     }
     HANSA_CO_CHECK(co_await io::sleep_for(io::Duration::zero()));
   }
   if (!unloaded.empty()) co_return not_yet(std::move(unloaded));
-  taken_ = std::max(taken_, began);
+  checked_revision_ = std::max(checked_revision_, began);
   scanned_ = !scan_again_;
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Replicator::take_feed() {
-  std::vector<Named> fed;
+io::Task<Result<void>> Replicator::process_feed() {
+  std::vector<RecordChange> changes;
   catalog::Revision end = 0;
-  catalog::Revision news = 0;
+  catalog::Revision content_revision = 0;
   bool overflow = false;
   {
     const MutexLock lock(mutex_);
     overflow = std::exchange(overflow_, false);
     if (overflow) feed_.clear();
-    fed.swap(feed_);
-    end = fed_;
-    news = fed_news_;
+    changes.swap(feed_);
+    end = feed_revision_;
+    content_revision = feed_content_revision_;
   }
   if (overflow) {
-    look_anew();
-    subscription_ = nullptr;  // followed anew before the next scan
-    co_return not_yet("more changed than could be followed; everything is looked at anew");
+    request_rescan();
+    subscription_ = nullptr;  // The next round subscribes again before it scans.
+    co_return not_yet("too many changes to follow one by one; rescanning all blobs");
   }
-  for (auto change = fed.begin(); change != fed.end(); ++change) {
-    auto taken = co_await take_change(*change);
-    if (taken) continue;
-    // What was not looked at is looked at in the next round; until then the mark stays before it.
+  for (auto change = changes.begin(); change != changes.end(); ++change) {
+    auto result = co_await process_change(*change);
+    if (result) continue;
+    // Leave the remaining changes for the next round. The watermark stays below them until then.
     const MutexLock lock(mutex_);
-    feed_.insert(feed_.begin(), std::move_iterator(change), std::move_iterator(fed.end()));
-    co_return taken;
+    feed_.insert(feed_.begin(), std::move_iterator(change), std::move_iterator(changes.end()));
+    co_return result;
   }
-  taken_ = std::max(taken_, end);
-  relevant_ = std::max(relevant_, news);
+  checked_revision_ = std::max(checked_revision_, end);
+  content_revision_ = std::max(content_revision_, content_revision);
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Replicator::take_change(Named change) {
-  const auto names = named_by(change.key, change.value);
-  if (!names) {
-    look_anew();  // the view may know what this record names
+io::Task<Result<void>> Replicator::process_change(RecordChange change) {
+  const auto references = references_of(change.key, change.value);
+  if (!references) {
+    request_rescan();  // The view may know the references of this record.
     co_return Result<void>{};
   }
-  for (const oci::Digest& digest : names->digests) HANSA_CO_CHECK(co_await want(digest, change.revision));
-  if (!names->more_in_body) co_return Result<void>{};
-  const auto same = [&change](const Named& other) { return other.key == change.key; };
-  if (std::ranges::any_of(unread_, same)) co_return Result<void>{};  // put again: the first one holds the mark back
+  for (const oci::Digest& digest : references->digests) HANSA_CO_CHECK(co_await check_blob(digest, change.revision));
+  if (!references->more_in_body) co_return Result<void>{};
+  const auto same = [&change](const RecordChange& other) { return other.key == change.key; };
+  // The record was rewritten. Its first write already holds the watermark back.
+  if (std::ranges::any_of(unread_, same)) co_return Result<void>{};
   if (unread_.size() < max_unread) {
     unread_.push_back({.revision = change.revision, .key = std::move(change.key), .value = {}});
   } else {
-    look_anew();  // the scan finds what they all refer to, once it is loaded
+    request_rescan();  // A scan finds the references of all these manifests once they are loaded.
     unread_.clear();
   }
   co_return Result<void>{};
 }
 
-// The view has their references as soon as this node has read their bodies (Upkeep).
-io::Task<Result<void>> Replicator::take_unread() {
+// Checks the references of the manifests in unread_. The view has them once maintenance has loaded the manifest bodies.
+io::Task<Result<void>> Replicator::process_unread() {
   for (std::size_t i = 0; i < unread_.size();) {
-    const Named record = unread_[i];
+    const RecordChange record = unread_[i];
     const catalog::KeyParts parts = catalog::split_key(record.key);
     HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(parts.repository));
-    HANSA_CO_TRY(const auto holder, oci::Digest::parse(parts.rest));
+    HANSA_CO_TRY(const auto manifest, oci::Digest::parse(parts.rest));
     std::optional<std::vector<oci::Digest>> references;
     {
       HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
       if (view.revision() >= record.revision) {
-        HANSA_CO_TRY(references, view.references(name, holder));
+        HANSA_CO_TRY(references, view.references(name, manifest));
       }
     }
     if (!references) {
       ++i;
       continue;
     }
-    for (const oci::Digest& digest : *references) HANSA_CO_CHECK(co_await want(digest, record.revision));
+    for (const oci::Digest& digest : *references) HANSA_CO_CHECK(co_await check_blob(digest, record.revision));
     unread_.erase(unread_.begin() + static_cast<std::ptrdiff_t>(i));
   }
   co_return Result<void>{};
 }
 
-// The last revision up to `taken` at which it is known what everything is, and nothing is owed.
-catalog::Revision Replicator::covered(catalog::Revision taken) const {
-  for (const Named& record : unread_) taken = std::min(taken, record.revision - 1);
-  return missing_.covered(taken);
+// Returns the highest revision, up to `limit`, whose references are all known and whose blobs are not pending.
+catalog::Revision Replicator::covered(catalog::Revision limit) const {
+  for (const RecordChange& record : unread_) limit = std::min(limit, record.revision - 1);
+  return missing_.covered(limit);
 }
 
-// `named`: by a change of that revision, or by it or earlier; the catalog may know better.
-io::Task<Result<void>> Replicator::want(oci::Digest digest, catalog::Revision named) {
-  auto here = co_await ports_.blobs.stat(digest);
-  if (here) co_return Result<void>{};
-  // A file that the disk tells nothing of is as good as missing, and keeps no other from being looked at.
-  const ErrorCode code = here.error().code;
-  if (code != ErrorCode::not_found && code != ErrorCode::io) co_return here.error();
-  // All that name it are looked at, which may be every image there is.
-  auto look = [this, &digest]() -> Result<Missing::Blob> {
+// Adds the blob to missing_ unless it is on this disk. The blob has been referenced since `revision` or earlier.
+io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revision revision) {
+  auto info = co_await ports_.blobs.stat(digest);
+  if (info) co_return Result<void>{};
+  // A file that cannot be examined counts as missing, so that it does not block the check of other blobs.
+  const ErrorCode code = info.error().code;
+  if (code != ErrorCode::not_found && code != ErrorCode::io) co_return info.error();
+  // The query visits every manifest that references the blob, which may be all of them, so it runs off the executor.
+  auto query = [this, &digest]() -> Result<MissingBlobs::Blob> {
     HANSA_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_TRY(const auto first, view.since_of(digest));
+    HANSA_TRY(const auto first, view.referenced_since(digest));
     HANSA_TRY(const auto size, view.size_of(digest));
-    return Missing::Blob{.digest = digest, .since = first, .size = size};
+    return MissingBlobs::Blob{.digest = digest, .since = first, .size = size};
   };
-  HANSA_CO_TRY(Missing::Blob blob, co_await io::blocking(io::Pool::metadata, std::move(look)));
-  // Later than what named it first, and a mark between the two would cover it.
-  const catalog::Revision since = blob.since == 0 ? named : std::min(blob.since, named);
+  HANSA_CO_TRY(MissingBlobs::Blob blob, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  // Use the earliest revision. Otherwise a watermark between the two revisions would wrongly claim the blob.
+  const catalog::Revision since = blob.since == 0 ? revision : std::min(blob.since, revision);
   blob.since = since;
-  const bool left_out = std::ranges::binary_search(put_.but, digest);
-  const bool marked = !put_.at.empty() && since <= put_.at.rbegin()->second;
-  if (!left_out && !marked) {
-    missing_.owe(blob, ports_.clock.monotonic());
+  const bool is_exception = std::ranges::binary_search(published_.exceptions, digest);
+  const bool claimed = !published_.at.empty() && since <= published_.at.rbegin()->second;
+  if (!is_exception && !claimed) {
+    missing_.add_pending(blob, ports_.clock.monotonic());
     co_return Result<void>{};
   }
-  if (!left_out) {
-    ports_.log.error("a blob that was here is missing; it is fetched from another member", {{"digest", digest.text()}});
+  if (!is_exception) {
+    ports_.log.error("a replicated blob is missing from this disk; fetching it from a peer",
+                     {{"digest", digest.text()}});
   }
-  missing_.lose(blob, ports_.clock.monotonic());
-  urgent_ = urgent_ || !left_out;
+  missing_.add_lost(blob, ports_.clock.monotonic());
+  urgent_ = urgent_ || !is_exception;
   co_return Result<void>{};
 }
 
-// ---- what is missing --------------------------------------------------------------------------------------------
+// ---- Backfilling ----------------------------------------------------------------------------------------------
 
-void Replicator::start_fills() {
-  if (!ports_.fetch || ports_.clock.monotonic() < fills_from_) return;
-  for (; filling_ < ports_.fills && missing_.has_due(ports_.clock.monotonic()); ++filling_) {
-    scope_->spawn("fill", fill_loop());
+void Replicator::start_backfills() {
+  if (!ports_.fetch || ports_.clock.monotonic() < backfill_paused_until_) return;
+  for (; backfill_workers_ < ports_.backfill_concurrency && missing_.has_due(ports_.clock.monotonic());
+       ++backfill_workers_) {
+    scope_->spawn("backfill", backfill_loop());
   }
 }
 
-io::Task<void> Replicator::fill_loop() {
-  while (ports_.clock.monotonic() >= fills_from_) {
+io::Task<void> Replicator::backfill_loop() {
+  while (ports_.clock.monotonic() >= backfill_paused_until_) {
     const auto digest = missing_.next(ports_.clock.monotonic());
     if (!digest) break;
-    auto done = co_await fill(*digest);
+    auto done = co_await backfill(*digest);
     if (done) {
-      fills_failed_ = 0;
+      consecutive_failures_ = 0;
       continue;
     }
-    const bool owed = missing_.fail(*digest, ports_.clock.monotonic());
+    const bool pending = missing_.fail(*digest, ports_.clock.monotonic());
     if (done.error().code == ErrorCode::cancelled) break;
-    if (done.error().code == ErrorCode::unavailable && owed && ++fills_failed_ >= outage_failures) {
-      fills_failed_ = 0;
-      fills_from_ = std::max(fills_from_, ports_.clock.monotonic() + outage_pause);
+    if (done.error().code == ErrorCode::unavailable && pending && ++consecutive_failures_ >= outage_failures) {
+      consecutive_failures_ = 0;
+      backfill_paused_until_ = std::max(backfill_paused_until_, ports_.clock.monotonic() + outage_pause);
     }
     if (done.error().code != ErrorCode::out_of_space) continue;
-    if (ports_.clock.monotonic() >= fills_from_) {
-      ports_.log.error("the disk is full, so that blobs that are missing here cannot be fetched; free space",
+    if (ports_.clock.monotonic() >= backfill_paused_until_) {
+      ports_.log.error("failed to backfill missing blobs because the disk is full; free some disk space",
                        {{"disk", ports_.disk}});
     }
-    fills_from_ = ports_.clock.monotonic() + full_disk_pause;
+    backfill_paused_until_ = ports_.clock.monotonic() + full_disk_pause;
     break;
   }
-  --filling_;
+  --backfill_workers_;
 }
 
-io::Task<Result<void>> Replicator::fill(oci::Digest digest) {
+io::Task<Result<void>> Replicator::backfill(oci::Digest digest) {
   {
     HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
-    HANSA_CO_TRY(const bool named, view.named_anywhere(digest));
-    if (!named) {
-      missing_.settle(digest);
+    HANSA_CO_TRY(const bool referenced, view.is_referenced(digest));
+    if (!referenced) {
+      missing_.remove(digest);
       co_return Result<void>{};
     }
   }
   HANSA_CO_CHECK(co_await ports_.fetch(digest));
-  filled_bytes_ += missing_.settle(digest);
-  ++filled_;
+  backfilled_bytes_ += missing_.remove(digest);
+  ++backfilled_blobs_;
   co_return Result<void>{};
 }
 

@@ -1,24 +1,27 @@
-// Holder: keeps this node's mark holds/<id> true (DESIGN 6.4; design review, section 3): everything that the catalog
-// names at the mark's revision lies fsynced on this disk, except `but`. For layouts with replicas: all. It is the one
-// loop of repair: joins, losses, rot, returning and restored disks all come down to "named and not here".
+// Replicator backfills the blobs that this node lacks and publishes its replication watermark (key holds/<id>). The
+// watermark states that every blob that the catalog references at the watermark's revision is durable on this disk,
+// apart from a list of exceptions. This is the only repair loop, because a join, a corrupt file and a restored disk all
+// appear as "referenced but not present". It assumes a layout with `replicas: all`. See docs/design/replication.md.
 //
-// First a scan of what the view names, then the feed: whatever is missing is fetched, so many at a time; the mark's
-// revision is the last with nothing owed; what cannot be had for give_up_after goes into `but`, and is tried again. A
-// mark is put every publish_interval at most, and only if `but`, the layout or what the registry keeps changed since
-// (tags too: an old copy of this disk is known by its marks); one member alone puts it at changes of `but` and of the
-// layout only. It stays before a manifest whose references stand in the body alone until this node's view has them.
+// Backfill. The replicator scans the referenced blobs once and then follows the change feed. The watermark's revision
+// is the highest one without pending blobs (missing_blobs.h). It also stays below a manifest whose references are
+// stored only in its body, until the local view has loaded them.
 //
-// What the mark said to be here and is not (a damaged file, one that a scan finds missing although the mark of the run
-// before covers it) goes into `but` first, and is then fetched. A damaged file leaves its place before that commit:
-// it must give no receipt any more, and should the process end in between, the next scan finds it (ADR 0005). Neither
-// waits for the end of a scan: until then the mark of before stands, less what is known to be missing.
+// Publishing. The watermark is published at most once per publish_interval, and only if the exceptions, the layout or
+// the registry's content have changed. Tag changes count too, because an old copy of this disk is recognized by its
+// outdated watermark number. The only member of a layout publishes only when the exceptions or the layout change.
 //
-// A disk that the catalog did not know (restored, copied) claims nothing before its files were hashed (H4); what it
-// lacks is fetched meanwhile. An old copy is known by the number of its last mark: while no number can be written,
-// marks only take back.
+// Lost blobs. A blob that the watermark claims but that is corrupt or missing is first published as an exception, and
+// then fetched. A corrupt file is moved away before that commit, so that it yields no more receipts and the next scan
+// notices it if the process dies in between (ADR 0005). Losses are handled even during a scan. Until the scan ends, the
+// previous watermark applies, reduced by the blobs known to be missing.
 //
-// Thread rule: run() on the executor; note_lost() and progress() from any thread. What is given outlives it; close the
-// scope first.
+// Restored disks. A disk that the catalog does not recognize, such as a restored or copied one, claims nothing until
+// its files are verified (H4). Its missing blobs are fetched in the meantime. While the watermark number cannot be
+// written to the disk, the watermark can only shrink.
+//
+// Thread safety: call run() on the scope's executor. The other methods are thread-safe. The ports must outlive this
+// object, and the scope must be closed before it is destroyed.
 #pragma once
 
 #include <functional>
@@ -28,6 +31,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "blob/store.h"
 #include "catalog/catalog.h"
 #include "catalog/plan/member_plan.h"
@@ -36,24 +40,26 @@
 #include "io/log_rate_limiter.h"
 #include "io/scope.h"
 #include "meta/store.h"
-#include "base/mutex.h"
 
 namespace hansa::cluster {
 
 inline constexpr io::Duration publish_interval = std::chrono::seconds(2);
-inline constexpr std::size_t default_fills = 4;         // blobs that are fetched at once
-inline constexpr std::size_t max_feed_queue = 100'000;  // changes; more make a new scan
-inline constexpr std::size_t max_unread = 200;          // manifests whose references are not known yet; likewise
+inline constexpr std::size_t default_backfill_concurrency = 4;
+// A longer queue of unprocessed changes is dropped and replaced by a new scan.
+inline constexpr std::size_t max_feed_queue = 100'000;
+inline constexpr std::size_t max_unread = 200;  // The same limit for manifests whose references are not loaded yet.
 
 struct ReplicationProgress {
-  bool scanned = false;      // the first scan is done
-  std::uint64_t owed = 0;    // blobs that are known to be missing, without `but`
-  std::uint64_t but = 0;     // blobs
-  std::uint64_t bytes = 0;   // of both, as far as the catalog knows
-  std::uint64_t filled = 0;  // blobs that were fetched since the start
-  std::uint64_t filled_bytes = 0;
-  std::optional<std::chrono::seconds> left;  // until nothing is missing, at the pace of late; empty: nobody can say
-  catalog::Revision marked = 0;              // of the mark last put
+  bool scanned = false;          // The scan has finished.
+  std::uint64_t pending = 0;     // The number of missing blobs, not counting exceptions.
+  std::uint64_t exceptions = 0;  // The number of exceptions of the watermark.
+  std::uint64_t bytes = 0;       // The size of both groups, as far as the catalog knows it.
+  // Totals since the process started.
+  std::uint64_t backfilled_blobs = 0;
+  std::uint64_t backfilled_bytes = 0;
+  // The estimated time until nothing is missing. Empty if there is no estimate.
+  std::optional<std::chrono::seconds> time_left;
+  catalog::Revision published = 0;  // The revision of the last published watermark.
 };
 
 class Replicator {
@@ -67,26 +73,26 @@ class Replicator {
     std::string node;
     std::string disk;
     std::string boot;
-    // Gets the blob durably onto this disk from another member. Null: nothing
-    // can be fetched.
+    // Fetches a blob from a peer and stores it durably. If this is null, nothing is fetched.
     std::function<io::Task<Result<void>>(oci::Digest)> fetch;
-    // The number of the mark that is put next, durable on this disk on return. Null: marks have none.
-    std::function<io::Task<Result<std::uint64_t>>()> number_mark = nullptr;
-    std::size_t fills = default_fills;
-    // Whether the files that lay here at the start are known to be what their names say. Null: they are.
-    std::function<bool()> believed = nullptr;
+    // Returns the sequence number for the next watermark, after storing it durably on this disk. If this is null,
+    // watermarks are not numbered.
+    std::function<io::Task<Result<std::uint64_t>>()> next_watermark_number = nullptr;
+    std::size_t backfill_concurrency = default_backfill_concurrency;
+    // Returns true once the files that existed at startup are known to match their digests. Null means that they do.
+    std::function<bool()> files_verified = nullptr;
   };
   explicit Replicator(Ports ports) : ports_(std::move(ports)) {}
 
   void run(io::TaskScope& scope);
-  // The bytes of a blob were found damaged or missing: it goes into `but`, and is fetched from another member.
+  // Reports that a blob was found corrupt or missing. It becomes an exception of the watermark and is fetched again.
   void note_lost(const oci::Digest& digest);
-  // An image needs it and it has no file here: it is looked at as by a scan.
+  // Reports that a referenced blob has no file here. It is checked in the same way as during a scan.
   void note_absent(const oci::Digest& digest);
   ReplicationProgress progress() const;
 
  private:
-  struct Named {  // by the feed
+  struct RecordChange {  // A write to a record that references blobs, as reported by the change feed.
     catalog::Revision revision = 0;
     std::string key;
     std::string value;
@@ -94,61 +100,72 @@ class Replicator {
   io::Task<void> loop();
   io::Task<Result<void>> round();
   Result<void> follow();
-  bool must_recall() const;
-  Result<void> recall(catalog::Snapshot& view);
+  bool must_reload() const;
+  Result<void> reload(catalog::Snapshot& view);
   io::Task<Result<void>> scan();
-  io::Task<Result<void>> take_feed();
-  io::Task<Result<void>> take_change(Named change);
-  io::Task<Result<void>> take_unread();
-  catalog::Revision covered(catalog::Revision taken) const;
-  io::Task<Result<void>> want(oci::Digest digest, catalog::Revision named);
-  void take_lost();
-  io::Task<Result<void>> take_absent();
-  void look_anew();
-  io::Task<Result<void>> keep_up();
-  void start_fills();
-  io::Task<void> fill_loop();
-  io::Task<Result<void>> fill(oci::Digest digest);
-  void show_progress();
-  io::Task<Result<void>> publish(bool believed);
-  io::Task<Result<void>> take_back_only(Error no_number);
-  io::Task<Result<void>> put(catalog::ReplicationWatermark mark);
+  io::Task<Result<void>> process_feed();
+  io::Task<Result<void>> process_change(RecordChange change);
+  io::Task<Result<void>> process_unread();
+  catalog::Revision covered(catalog::Revision limit) const;
+  io::Task<Result<void>> check_blob(oci::Digest digest, catalog::Revision revision);
+  void process_lost();
+  io::Task<Result<void>> process_absent();
+  void request_rescan();
+  io::Task<Result<void>> do_mid_scan_work();
+  void start_backfills();
+  io::Task<void> backfill_loop();
+  io::Task<Result<void>> backfill(oci::Digest digest);
+  void update_progress();
+  io::Task<Result<void>> publish(bool verified);
+  io::Task<Result<void>> publish_losses_only(Error error);
+  io::Task<Result<void>> commit(catalog::ReplicationWatermark watermark);
 
   Ports ports_;
-  mutable Mutex mutex_;  // guards what the feed and note_lost() fill, and progress_
-  std::vector<Named> feed_;
-  catalog::Revision fed_ = 0;       // revision of the newest change set seen
-  catalog::Revision fed_news_ = 0;  // of the newest one that changed what the registry keeps
-  bool overflow_ = false;
-  bool must_recall_ = true;  // what the store has of this disk's mark is not known
-  std::vector<oci::Digest> lost_;
-  std::vector<oci::Digest> absent_;
-  ReplicationProgress progress_;
 
+  // Shared with the feed's listener and with other threads.
+  mutable Mutex mutex_;
+  std::vector<RecordChange> feed_ HANSA_GUARDED_BY(mutex_);
+  // The newest revision that the feed has delivered, and the newest one that changed the registry's content.
+  catalog::Revision feed_revision_ HANSA_GUARDED_BY(mutex_) = 0;
+  catalog::Revision feed_content_revision_ HANSA_GUARDED_BY(mutex_) = 0;
+  bool overflow_ HANSA_GUARDED_BY(mutex_) = false;    // Changes were dropped from feed_.
+  bool must_reload_ HANSA_GUARDED_BY(mutex_) = true;  // The stored watermark is unknown.
+  std::vector<oci::Digest> lost_ HANSA_GUARDED_BY(mutex_);
+  std::vector<oci::Digest> absent_ HANSA_GUARDED_BY(mutex_);
+  ReplicationProgress progress_ HANSA_GUARDED_BY(mutex_);
+
+  // The state of the scan and of the feed. This and all following fields are used only on the executor.
   bool scanned_ = false;
-  bool scan_again_ = false;         // whatever a scan under way finds
-  catalog::Revision taken_ = 0;     // everything up to it was looked at
-  catalog::Revision relevant_ = 0;  // newest change of what the registry keeps
-  std::vector<Named> unread_;       // records whose references stand in bodies that this node has not read yet
-  Missing missing_;
-  Pace pace_;
-  std::uint64_t filled_ = 0;
-  std::uint64_t filled_bytes_ = 0;
-  std::size_t filling_ = 0;       // fill_loops that run
-  std::size_t fills_failed_ = 0;  // in a row, of what is owed: nobody could give it
-  io::MonotonicTime fills_from_;  // not before: the disk was full, or nobody gave anything
-  io::MonotonicTime keep_up_from_;
-  std::optional<io::MonotonicTime> unloaded_since_;  // or since the last scan despite it
+  bool scan_again_ = false;                 // Another scan must follow the one that is running.
+  catalog::Revision checked_revision_ = 0;  // The blobs of all changes up to this revision have been checked.
+  catalog::Revision content_revision_ = 0;  // The newest checked revision that changed the registry's content.
+  std::vector<RecordChange> unread_;        // Manifests whose references are in a body that is not loaded yet.
+  io::MonotonicTime next_mid_scan_work_;
+  // Since when the scan has been waiting for manifest bodies. Reset whenever a scan runs despite them.
+  std::optional<io::MonotonicTime> unloaded_since_;
+
+  // The state of the backfill.
+  MissingBlobs missing_;
+  ThroughputEstimator throughput_;
+  std::uint64_t backfilled_blobs_ = 0;
+  std::uint64_t backfilled_bytes_ = 0;
+  std::size_t backfill_workers_ = 0;
+  std::size_t consecutive_failures_ = 0;     // Pending blobs in a row that no peer could supply.
+  io::MonotonicTime backfill_paused_until_;  // Set when the disk is full or no peer supplies anything.
   io::TaskScope* scope_ = nullptr;
-  bool urgent_ = false;                 // the mark says more than is true
-  catalog::ReplicationWatermark put_;            // as last put, by this run or the one before
-  catalog::Revision put_relevant_ = 0;  // relevant_ at that time
-  bool put_behind_ = false;             // whether a scan ran or something was owed, so that it stayed behind
-  std::uint64_t put_layout_ = 0;
-  std::uint64_t put_left_out_ = 0;  // left_out_changes() at that time
-  io::MonotonicTime put_when_;
-  io::LogRateLimiter unnumbered_pace_;
-  std::unique_ptr<meta::Subscription> subscription_;  // last: ends before what its listener uses
+
+  // The last watermark that this run or the previous one published, and the state at that time.
+  catalog::ReplicationWatermark published_;
+  catalog::Revision published_content_revision_ = 0;
+  std::uint64_t published_layout_ = 0;
+  std::uint64_t published_exception_changes_ = 0;
+  io::MonotonicTime published_at_;
+  bool published_behind_ = false;  // A running scan or a pending blob held it back.
+  bool urgent_ = false;            // It claims too much and must be replaced at once.
+  io::LogRateLimiter unnumbered_log_limiter_;
+
+  // Declared last, so that it is destroyed before the fields that its listener uses.
+  std::unique_ptr<meta::Subscription> subscription_;
 };
 
 }  // namespace hansa::cluster

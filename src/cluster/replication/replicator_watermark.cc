@@ -1,82 +1,87 @@
-// What a disk is said to hold: when a mark is put, and what it says.
+// The part of Replicator that decides when a watermark is published and what it claims.
 #include <algorithm>
 
 #include "cluster/replication/replicator.h"
 
 namespace hansa::cluster {
 
-io::Task<Result<void>> Replicator::publish(bool believed) {
+io::Task<Result<void>> Replicator::publish(bool verified) {
   const io::MonotonicTime now = ports_.clock.monotonic();
-  if (!urgent_ && now - put_when_ < publish_interval) co_return Result<void>{};
+  if (!urgent_ && now - published_at_ < publish_interval) co_return Result<void>{};
   catalog::ClusterLayout layout;
-  catalog::Revision laid_out = 0;
+  catalog::Revision layout_revision = 0;
   {
     HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
     HANSA_CO_TRY(auto stored, view.layout());
     if (!stored) co_return Result<void>{};
     layout = std::move(stored->record);
-    laid_out = stored->mod;
-    // The feed may be behind the layout that this snapshot shows; a mark never claims more than was looked at.
-    if (stored->mod > taken_ && !urgent_) co_return Result<void>{};
+    layout_revision = stored->mod;
+    // The feed may lag behind the layout in this snapshot. A watermark must not claim more than has been checked.
+    if (stored->mod > checked_revision_ && !urgent_) co_return Result<void>{};
   }
-  const bool inside = std::ranges::find(layout.members, ports_.node) != layout.members.end();
-  if (!inside) co_return Result<void>{};
-  catalog::ReplicationWatermark mark = put_;
-  mark.disk = ports_.disk;
-  mark.but = missing_.left_out();
-  // Every layout gives everything to each of its members, so that a scan under an older one serves.
-  const bool whole = scanned_ && believed;
-  if (whole) {
-    mark.at = {{layout.number, covered(taken_)}};
+  const bool in_layout = std::ranges::find(layout.members, ports_.node) != layout.members.end();
+  if (!in_layout) co_return Result<void>{};
+  catalog::ReplicationWatermark watermark = published_;
+  watermark.disk = ports_.disk;
+  watermark.exceptions = missing_.exceptions();
+  // In every layout each member stores all blobs, so a scan under an older layout is still valid.
+  const bool complete = scanned_ && verified;
+  if (complete) {
+    watermark.at = {{layout.number, covered(checked_revision_)}};
   } else {
-    // The one of before stands, but goes back where `but` has no room for all that is known to be missing.
-    for (auto& [number, revision] : mark.at) revision = covered(revision);
+    // Keep the previous watermark, but lower it if the missing blobs do not all fit into the exceptions.
+    for (auto& [number, revision] : watermark.at) revision = covered(revision);
   }
-  // Marks that tell nothing new of any blob would only keep the cluster's log busy.
-  const bool news = put_relevant_ != relevant_ || put_layout_ != layout.number || put_.at.empty() || put_behind_;
-  const bool moved = mark.at != put_.at && news;
-  const bool alone = layout.members.size() == 1 && put_layout_ == layout.number && !put_.at.empty();
-  const std::uint64_t left_out_changes = missing_.left_out_changes();
-  if (!urgent_ && put_left_out_ == left_out_changes && (!moved || alone)) co_return Result<void>{};
-  const catalog::Revision relevant = relevant_;
-  // One that is put in a hurry may be older than the layout, which then waits for the next.
-  const bool behind = !whole || missing_.owed() != 0 || !unread_.empty() || taken_ < laid_out;
-  if (ports_.number_mark) {
-    const auto number = co_await ports_.number_mark();
-    if (!number) co_return co_await take_back_only(number.error());
-    mark.number = *number;
+  // A watermark that adds no information about any blob would only cause needless commits.
+  const bool has_news = published_content_revision_ != content_revision_ || published_layout_ != layout.number ||
+                        published_.at.empty() || published_behind_;
+  const bool moved = watermark.at != published_.at && has_news;
+  const bool alone = layout.members.size() == 1 && published_layout_ == layout.number && !published_.at.empty();
+  const std::uint64_t exception_changes = missing_.exception_changes();
+  if (!urgent_ && published_exception_changes_ == exception_changes && (!moved || alone)) co_return Result<void>{};
+  const catalog::Revision content_revision = content_revision_;
+  // An urgent watermark may be older than the layout. Another one must then follow, because the layout waits for it.
+  const bool behind =
+      !complete || missing_.pending_count() != 0 || !unread_.empty() || checked_revision_ < layout_revision;
+  if (ports_.next_watermark_number) {
+    const auto number = co_await ports_.next_watermark_number();
+    if (!number) co_return co_await publish_losses_only(number.error());
+    watermark.number = *number;
   }
-  HANSA_CO_CHECK(co_await put(std::move(mark)));
-  put_layout_ = put_.at.contains(layout.number) ? layout.number : 0;
-  put_left_out_ = left_out_changes;
-  put_relevant_ = relevant;
-  put_behind_ = behind;
+  HANSA_CO_CHECK(co_await commit(std::move(watermark)));
+  published_layout_ = published_.at.contains(layout.number) ? layout.number : 0;
+  published_exception_changes_ = exception_changes;
+  published_content_revision_ = content_revision;
+  published_behind_ = behind;
   co_return Result<void>{};
 }
 
-// A copy of this disk from the time of the last number passes for this disk (H4), so under that number nothing is said
-// that was not true of the copy. What is lost is said all the same.
-io::Task<Result<void>> Replicator::take_back_only(Error no_number) {
-  if (no_number.code == ErrorCode::cancelled) co_return no_number;
-  if (unnumbered_pace_.count(ports_.clock.boot())) {
-    ports_.log.warn("disk.json cannot be written; until it can, the cluster does not count on what this disk gains",
-                    {{"error", no_number.message}});
+// The sequence number could not be persisted, so a copy of this disk taken since the last number would be
+// indistinguishable from the disk itself (H4). Such a copy lacks the newer blobs, so this only reports losses and never
+// advances the watermark.
+io::Task<Result<void>> Replicator::publish_losses_only(Error error) {
+  if (error.code == ErrorCode::cancelled) co_return error;
+  if (unnumbered_log_limiter_.count(ports_.clock.boot())) {
+    ports_.log.warn("failed to write disk.json; the replication watermark will not advance until it can be written",
+                    {{"error", error.message}});
   }
-  catalog::ReplicationWatermark mark = missing_.narrow(put_);
-  mark.disk = ports_.disk;
-  put_behind_ = true;
-  if (urgent_ || mark.at != put_.at || mark.but != put_.but) co_return co_await put(std::move(mark));
-  put_when_ = ports_.clock.monotonic();
+  catalog::ReplicationWatermark watermark = missing_.narrow(published_);
+  watermark.disk = ports_.disk;
+  published_behind_ = true;
+  if (urgent_ || watermark.at != published_.at || watermark.exceptions != published_.exceptions)
+    co_return co_await commit(std::move(watermark));
+  published_at_ = ports_.clock.monotonic();
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Replicator::put(catalog::ReplicationWatermark mark) {
+io::Task<Result<void>> Replicator::commit(catalog::ReplicationWatermark watermark) {
   catalog::Planner plan = [id = ports_.node, boot = ports_.boot,
-                           mark](const catalog::Planning& planning) -> Result<catalog::Plan> {
-    if (!mark.at.empty() && mark.at.rbegin()->second > planning.view.revision()) {
-      return make_error(ErrorCode::unavailable, "the metadata store went back in time; this mark is of what was lost");
+                           watermark](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    if (!watermark.at.empty() && watermark.at.rbegin()->second > planning.view.revision()) {
+      return make_error(ErrorCode::unavailable,
+                        "the metadata store was rolled back to before the revision of this watermark");
     }
-    return plan_hold(planning, id, boot, mark);
+    return plan_put_watermark(planning, id, boot, watermark);
   };
   urgent_ = false;
   auto done = co_await ports_.catalog.submit(std::move(plan));
@@ -84,10 +89,10 @@ io::Task<Result<void>> Replicator::put(catalog::ReplicationWatermark mark) {
     urgent_ = true;
     co_return done.error();
   }
-  put_ = mark;
-  put_when_ = ports_.clock.monotonic();
+  published_ = watermark;
+  published_at_ = ports_.clock.monotonic();
   const MutexLock lock(mutex_);
-  progress_.marked = mark.at.empty() ? 0 : mark.at.rbegin()->second;
+  progress_.published = watermark.at.empty() ? 0 : watermark.at.rbegin()->second;
   co_return Result<void>{};
 }
 

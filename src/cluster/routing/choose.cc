@@ -8,7 +8,7 @@
 namespace hansa::cluster {
 namespace {
 
-// FNV-1a with a finisher (SplitMix64): rendezvous hashing asks for even weights, not for secrecy.
+// FNV-1a with the SplitMix64 finalizer. Rendezvous hashing needs evenly distributed weights, not a cryptographic hash.
 std::uint64_t weight_of(std::string_view key, std::string_view id) {
   std::uint64_t hash = 0xcbf29ce484222325;
   const auto mix = [&hash](std::string_view text) {
@@ -28,7 +28,7 @@ std::uint64_t weight_of(std::string_view key, std::string_view id) {
   return hash ^ (hash >> 31);
 }
 
-// The four numbers of an IPv4 address; nullopt: it is a name.
+// Returns the four octets of an IPv4 address, or nullopt if `host` is not one.
 std::optional<std::array<unsigned, 4>> parse_ipv4(std::string_view host) {
   std::array<unsigned, 4> out{};
   for (std::size_t i = 0; i < out.size(); ++i) {
@@ -44,7 +44,8 @@ std::optional<std::array<unsigned, 4>> parse_ipv4(std::string_view host) {
 }
 
 bool is_private(std::string_view host) {
-  // Whatever IPv6 address stands there: literal ones are rare, and refusing costs a detour only.
+  // Treat every IPv6 literal as private. They are rare, and the only cost is that the blob is served without a
+  // redirect.
   if (host.starts_with('[')) return true;
   const auto address = parse_ipv4(host);
   if (!address) return false;

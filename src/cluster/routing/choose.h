@@ -1,8 +1,8 @@
-// Which member sends a blob's bytes to a client (choose_source of the design). Pure functions.
+// Pure functions that choose the member that serves a blob to a client.
 //
-// The least loaded member sends. Among those whose load differs by less than a few requests, rendezvous hashing
-// (highest random weight) of what is wanted decides, so that without load the same bytes come from the same member's
-// page cache.
+// The least loaded member is chosen. Among members whose loads differ by less than a few requests, rendezvous hashing
+// (highest random weight) of the requested blob decides. In an idle cluster the same bytes therefore always come from
+// the same member's page cache.
 #pragma once
 
 #include <cstdint>
@@ -16,27 +16,27 @@
 
 namespace hansa::cluster {
 
-// Blobs (or parts of them) below this are answered in place: a redirect costs a round trip, often a connection.
-inline constexpr std::uint64_t redirect_least = 1024 * 1024;  // bytes
-// Ranges of a large blob spread over members by this grid, so that one that is fetched in parts does too.
+// Smaller blobs and ranges are served locally, because a redirect costs a round trip and often a new connection.
+inline constexpr std::uint64_t min_redirect_size = 1024 * 1024;  // bytes
+// Each bucket of this size is hashed separately, so that the ranges of one large blob spread over the members.
 inline constexpr std::uint64_t range_bucket = 16ULL * 1024 * 1024;  // bytes
-// A load that is higher by so many requests of the present size is the same load.
+// Loads count as equal if they differ by less than this many requests of the current size.
 inline constexpr std::uint64_t load_slack = 2;
 
 struct Source {
   io::NodeId id;
-  std::uint64_t load = 0;  // bytes that it was asked to send lately, and sends
+  std::uint64_t load = 0;  // Bytes that the member is sending, plus bytes recently assigned to it.
 };
 
-// What is wanted, for rendezvous hashing: the digest and the bucket in which `offset` lies.
+// Returns the key for rendezvous hashing, which consists of the digest and the bucket that contains `offset`.
 std::string source_key(const oci::Digest& digest, std::uint64_t offset);
 
-// The index of the one that sends `bytes` for this key; nullopt: there are none.
+// Returns the index of the source that should serve a request of `bytes` bytes, or nullopt if `sources` is empty.
 std::optional<std::size_t> choose_source(std::span<const Source> sources, std::string_view key, std::uint64_t bytes);
 
-// Whether a client may be sent to that address: http(s)://host[:port], and no plain HTTP for one that came over TLS.
-// Private and loopback addresses written as numbers are not redirected to: clients refuse that (go-containerregistry),
-// since a server could make them fetch what lies in their own network. Name such members by `cluster.node.url`.
+// Returns true if a client may be redirected to `url`. The URL must have the form http(s)://host[:port], and must use
+// HTTPS if the client did (`secure`). Private and loopback IP literals are rejected, because clients such as
+// go-containerregistry refuse them to prevent request forgery. Give such members a host name with `cluster.node.url`.
 bool may_redirect_to(std::string_view url, bool secure);
 
 }  // namespace hansa::cluster

@@ -22,7 +22,7 @@ oci::Digest digest(int n) {
   return oci::Digest::compute(oci::Algorithm::sha256, as_bytes("layer " + std::to_string(n)));
 }
 
-TEST(ChooseSource, NobodyIsThereToChoose) {
+TEST(ChooseSource, ReturnsNothingWithoutSources) {
   EXPECT_EQ(choose_source({}, "key", 1), std::nullopt);
 }
 
@@ -32,7 +32,7 @@ TEST(ChooseSource, WithoutLoadTheSameBytesComeFromTheSameMember) {
   const auto first = choose_source(sources, key, layer);
   EXPECT_EQ(choose_source(sources, key, layer), first);
   std::ranges::reverse(sources);
-  EXPECT_EQ(4 - *choose_source(sources, key, layer), *first) << "the order of the list says nothing";
+  EXPECT_EQ(4 - *choose_source(sources, key, layer), *first) << "the order of the list must not matter";
 }
 
 TEST(ChooseSource, ManyBlobsSpreadEvenlyWithoutLoad) {
@@ -42,7 +42,7 @@ TEST(ChooseSource, ManyBlobsSpreadEvenlyWithoutLoad) {
   for (const auto& [index, count] : chosen) EXPECT_NEAR(count, 2000, 200) << index;
 }
 
-// The shares of 20 clients that pull 8 layers each, whose requests all stand in the account.
+// Twenty clients pull eight layers each, and every request adds to the load of its source.
 TEST(ChooseSource, OneHotImageSpreadsEvenlyOverAnyNumberOfMembers) {
   for (const std::size_t count : {2U, 3U, 5U}) {
     auto sources = members(count);
@@ -54,7 +54,7 @@ TEST(ChooseSource, OneHotImageSpreadsEvenlyOverAnyNumberOfMembers) {
   }
 }
 
-TEST(ChooseSource, WhoHasMuchToSendAlreadyIsNotAsked) {
+TEST(ChooseSource, HeavilyLoadedMemberIsNotChosen) {
   sim::SimRandom random(7, "loads");
   for (int n = 0; n < 1000; ++n) {
     auto sources = members(5);
@@ -64,7 +64,7 @@ TEST(ChooseSource, WhoHasMuchToSendAlreadyIsNotAsked) {
   }
 }
 
-TEST(ChooseSource, PartsOfOneBlobSpread) {
+TEST(ChooseSource, RangesOfOneBlobSpreadOverMembers) {
   const auto sources = members(5);
   std::map<std::size_t, int> chosen;
   for (std::uint64_t at = 0; at < 100; ++at) {
@@ -74,7 +74,7 @@ TEST(ChooseSource, PartsOfOneBlobSpread) {
   EXPECT_EQ(source_key(digest(1), 1), source_key(digest(1), range_bucket - 1));
 }
 
-TEST(MayRedirectTo, NamesAndPublicAddressesOnlyAndNeverFromTlsToPlainHttp) {
+TEST(MayRedirectTo, AllowsOnlyHostNamesAndPublicAddressesAndNoTlsDowngrade) {
   for (const char* good : {"http://r1.example:5000", "https://r1.example", "http://localhost:5000", "http://node1",
                            "http://8.8.8.8:5000", "http://172.15.0.1", "http://1.2.3.4.example"}) {
     EXPECT_TRUE(may_redirect_to(good, false)) << good;

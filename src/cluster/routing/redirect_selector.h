@@ -1,12 +1,14 @@
-// Sources: which member sends a blob's bytes to a client that asked this one.
+// RedirectSelector decides whether this node serves a blob itself or redirects the client to another member. See
+// docs/design/replication.md.
 //
-// A member is a source if its mark says that it holds the digest (design review, section 3), its connection answered
-// within the last second and did not say that it stops soon (pulses.h), and its address is one that clients follow
-// (choose.h). Its load is what it said that it sends, and what this node sent clients there for lately. A client that
-// asks again for what it was sent elsewhere for has not got it there: it is sent to another one, or served here, though
-// pulses may not have missed that member yet.
+// A peer is eligible if its watermark covers the blob, it has answered a heartbeat within the last second, it is not
+// shutting down, and clients accept its address (choose.h). Its load is the number of bytes that it reports to be
+// sending, plus the bytes that this node has recently redirected to it.
 //
-// Thread-safe. What is given outlives it.
+// Heartbeats need a few hundred milliseconds to detect a dead member, but clients retry at once. A client that repeats
+// a request within retry_window is therefore not redirected to the same member again.
+//
+// Thread safety: all methods are thread-safe. The constructor's arguments must outlive this object.
 #pragma once
 
 #include <algorithm>
@@ -14,61 +16,66 @@
 #include <map>
 #include <optional>
 
-#include "catalog/query/snapshot.h"
-#include "cluster/routing/choose.h"
-#include "cluster/membership/heartbeat_monitor.h"
-#include "cluster/routing/route.h"
 #include "base/mutex.h"
+#include "catalog/query/snapshot.h"
+#include "cluster/membership/heartbeat_monitor.h"
+#include "cluster/routing/choose.h"
+#include "cluster/routing/route.h"
 
 namespace hansa::cluster {
 
-// After so long without further requests, half of what a client was sent elsewhere for counts.
-inline constexpr io::Duration account_half_life = std::chrono::seconds(5);
-inline constexpr io::Duration asks_again_within = std::chrono::seconds(10);  // of having been sent elsewhere
-// What one body counts at most: a client that takes hours for 50 GB must not keep all others away.
-inline constexpr std::uint64_t heaviest_body = 256 * MiB;
-inline constexpr std::size_t max_sent = 10'000;  // that are remembered
+// The half-life with which the bytes assigned to a member count towards its load.
+inline constexpr io::Duration load_half_life = std::chrono::seconds(5);
+// A request that is repeated within this time after a redirect counts as a retry.
+inline constexpr io::Duration retry_window = std::chrono::seconds(10);
+// One response adds at most this much load, so that a client that takes hours for 50 GB does not repel all others.
+inline constexpr std::uint64_t max_load_per_response = 256 * MiB;
+// The number of redirects that are remembered to detect retries.
+inline constexpr std::size_t max_recent_redirects = 10'000;
 
 class RedirectSelector {
  public:
-  RedirectSelector(const Membership& members, HeartbeatMonitor& pulses, io::Clock& clock, Route route)
-      : members_(members), pulses_(pulses), clock_(clock), route_(route) {}
+  RedirectSelector(const Membership& members, HeartbeatMonitor& heartbeats, io::Clock& clock, Route route)
+      : members_(members), heartbeats_(heartbeats), clock_(clock), route_(route) {}
 
   struct Wanted {
     oci::Digest digest;
     std::uint64_t offset = 0;
     std::uint64_t bytes = 0;
-    bool secure = false;  // the client came over TLS
-    std::string client;   // its address; empty: nobody's that could ask again
+    bool secure = false;  // The client connected over TLS.
+    std::string client;   // The client's address. If it is empty, retries are not detected.
   };
-  // The address of the member to which the client goes; nullopt: this one serves it.
+  // Returns the URL of the member to redirect the client to, or nullopt if this node should serve the blob.
   Result<std::optional<std::string>> elsewhere(catalog::Snapshot& view, const Wanted& wanted);
 
-  // A body of so many bytes is sent by this node for as long as the handle lives.
-  std::shared_ptr<const void> sending(std::uint64_t bytes) { return pulses_.sending(std::min(bytes, heaviest_body)); }
+  // Adds a response of `bytes` bytes to this node's load for as long as the returned handle exists.
+  std::shared_ptr<const void> sending(std::uint64_t bytes) {
+    return heartbeats_.sending(std::min(bytes, max_load_per_response));
+  }
 
-  std::uint64_t redirects() const { return redirects_; }  // since the start
+  std::uint64_t redirects() const { return redirects_; }  // Returns the number of redirects since the process started.
 
  private:
-  struct Account {
+  // The bytes assigned to a member, as of the time `at`.
+  struct AssignedLoad {
     double bytes = 0;
     io::MonotonicTime at;
   };
-  struct Sent {
+  struct Redirect {
     io::NodeId to;
     io::MonotonicTime at;
   };
-  double lately(const Account& account, io::MonotonicTime now) const;
-  std::optional<io::NodeId> sent_before(const std::string& key, io::MonotonicTime now) const;
-  void note_sent(std::string key, io::NodeId to, io::MonotonicTime now);
+  double decayed_bytes(const AssignedLoad& assigned, io::MonotonicTime now) const;
+  std::optional<io::NodeId> previous_target(const std::string& key, io::MonotonicTime now) const HANSA_REQUIRES(mutex_);
+  void remember_redirect(std::string key, io::NodeId to, io::MonotonicTime now) HANSA_REQUIRES(mutex_);
 
   const Membership& members_;
-  HeartbeatMonitor& pulses_;
+  HeartbeatMonitor& heartbeats_;
   io::Clock& clock_;
   const Route route_;
   Mutex mutex_;
-  std::map<io::NodeId, Account> accounts_;
-  std::map<std::string, Sent> sent_;  // by client and what it wanted
+  std::map<io::NodeId, AssignedLoad> assigned_ HANSA_GUARDED_BY(mutex_);
+  std::map<std::string, Redirect> recent_ HANSA_GUARDED_BY(mutex_);  // By client, digest and offset.
   std::atomic<std::uint64_t> redirects_ = 0;
 };
 

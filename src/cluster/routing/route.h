@@ -1,4 +1,4 @@
-// Route: who sends blobs to the clients of a cluster (cluster.route).
+// The values of the setting cluster.route, which determines the member that sends a blob to a client.
 #pragma once
 
 #include <cstdint>
@@ -6,9 +6,9 @@
 namespace hansa::cluster {
 
 enum class Route : std::uint8_t {
-  redirect,  // clients are sent to the member that serves them best
-  proxy,     // they get everything from the member that they asked, which fetches what it lacks
-  local,     // the same, as long as every member holds every blob
+  redirect,  // The client is redirected to the best member for the blob.
+  proxy,     // The member that received the request serves it, and fetches the blob if necessary.
+  local,     // The same as proxy, as long as every member stores every blob.
 };
 
 }  // namespace hansa::cluster

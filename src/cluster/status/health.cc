@@ -13,7 +13,7 @@ const MemberFigures* find(const StatusInput& input, std::string_view id) {
   return found == input.members.end() ? nullptr : &*found;
 }
 
-MayStop no(std::string reason) {
+MayStop refuse(std::string reason) {
   return {.may = false, .reason = std::move(reason)};
 }
 
@@ -25,37 +25,38 @@ const std::string& id_of(const MemberFigures& member) {
   return member.state.id.value();
 }
 
-bool leaves_out(const MemberFigures& member, const oci::Digest& digest) {
-  return std::ranges::binary_search(member.holds->but, digest);
+bool is_exception(const MemberFigures& member, const oci::Digest& digest) {
+  return std::ranges::binary_search(member.watermark->exceptions, digest);
 }
 
-// A blob that none of `full` holds, and that `leaver` may hold.
-std::optional<oci::Digest> only_copy(const MemberFigures& leaver, const Serving& full) {
-  for (const oci::Digest& digest : full.front()->holds->but) {
-    const auto lacks = [&](const MemberFigures* other) { return leaves_out(*other, digest); };
+// Returns a blob that all members in `full` lack and that `leaver` may have.
+std::optional<oci::Digest> find_sole_replica(const MemberFigures& leaver, const Serving& full) {
+  for (const oci::Digest& digest : full.front()->watermark->exceptions) {
+    const auto lacks = [&](const MemberFigures* other) { return is_exception(*other, digest); };
     if (!std::ranges::all_of(full, lacks)) continue;
-    if (!leaver.holds || !leaves_out(leaver, digest)) return digest;
+    if (!leaver.watermark || !is_exception(leaver, digest)) return digest;
   }
   return std::nullopt;
 }
 
-MayStop content_stays(const StatusInput& input, const MemberFigures& leaver, const Serving& others) {
+MayStop check_blobs_stay_available(const StatusInput& input, const MemberFigures& leaver, const Serving& others) {
   Serving full;
-  const MemberFigures* filling = nullptr;
+  const MemberFigures* backfilling = nullptr;
   for (const MemberFigures* other : others) {
     if (is_full(input, *other)) {
       full.push_back(other);
     } else {
-      filling = other;
+      backfilling = other;
     }
   }
   const std::uint64_t need = input.layout.write_copies;
   if (full.size() < need || full.empty()) {
-    return no("only " + counted(full.size(), need) + " needed others hold everything" +
-              (filling != nullptr ? ": member " + id_of(*filling) + " is still filling" : ""));
+    return refuse(
+        "only " + counted(full.size(), need) + " required other members have every blob" +
+        (backfilling != nullptr ? "; wait until member " + id_of(*backfilling) + " has finished backfilling" : ""));
   }
-  if (const auto digest = only_copy(leaver, full)) {
-    return no("no other member holds " + digest->text() + ", which it may hold");
+  if (const auto digest = find_sole_replica(leaver, full)) {
+    return refuse("it may have the only replica of " + digest->text() + "; no other live member has that blob");
   }
   return {.may = true, .reason = {}};
 }
@@ -63,75 +64,81 @@ MayStop content_stays(const StatusInput& input, const MemberFigures& leaver, con
 }  // namespace
 
 bool is_full(const StatusInput& input, const MemberFigures& member) {
-  if (!member.holds || member.holds->disk != member.state.record.disk) return false;
-  const auto at = member.holds->at.find(input.layout.number);
-  return at != member.holds->at.end() && at->second >= input.layout_mod;
+  if (!member.watermark || member.watermark->disk != member.state.record.disk) return false;
+  const auto at = member.watermark->at.find(input.layout.number);
+  return at != member.watermark->at.end() && at->second >= input.layout_mod;
 }
 
 std::vector<const MemberFigures*> serving(const StatusInput& input) {
   Serving out;
   for (const auto& member : input.members) {
     const auto& state = member.state;
-    if (state.in_layout && state.alive && state.record.state == "active") out.push_back(&member);
+    if (state.in_layout && state.alive && state.record.state == catalog::NodeState::active) out.push_back(&member);
   }
   return out;
 }
 
 MayStop may_stop(std::string_view id, const StatusInput& input) {
   const MemberFigures* leaver = find(input, id);
-  if (leaver == nullptr) return no("there is no member " + std::string(id) + "; `hansa cluster status` lists them");
+  if (leaver == nullptr) return refuse("there is no member " + std::string(id) + "; `hansa cluster status` lists them");
   if (input.needed_voters.contains(std::string(id))) {
-    return no("its voter is needed: without it the metadata store has no quorum");
+    return refuse("the metadata store (etcd) would lose its quorum without the voter on this node");
   }
   Serving others = serving(input);
   std::erase(others, leaver);
-  const bool leaving = leaver->state.record.state == "draining";
+  const bool leaving = leaver->state.record.state == catalog::NodeState::draining;
   if (!leaver->state.in_layout && !leaving) return {.may = true, .reason = {}};
-  if (others.empty()) return no("no other member is alive: pulls and pushes would stop");
+  if (others.empty()) return refuse("no other member is alive, so pulls and pushes would fail");
   if (others.size() < input.layout.write_copies) {
-    return no("pushes would wait: only " + counted(others.size(), input.layout.write_copies) +
-              " needed members would be alive");
+    return refuse("pushes would fail: only " + counted(others.size(), input.layout.write_copies) +
+                  " required members would be available to store replicas");
   }
-  return content_stays(input, *leaver, others);
+  return check_blobs_stay_available(input, *leaver, others);
 }
 
 MayStop may_drain(std::string_view id, const StatusInput& input) {
   const MemberFigures* leaver = find(input, id);
-  if (leaver == nullptr || leaver->state.record.state == "draining") return {.may = true, .reason = {}};
+  if (leaver == nullptr || leaver->state.record.state == catalog::NodeState::draining)
+    return {.may = true, .reason = {}};
   Serving others = serving(input);
   std::erase(others, leaver);
   std::string down;
   for (const auto& member : input.members) {
     const auto& state = member.state;
-    if (&member == leaver || !state.in_layout || state.alive || state.record.state != "active") continue;
+    if (&member == leaver || !state.in_layout || state.alive || state.record.state != catalog::NodeState::active)
+      continue;
     down += (down.empty() ? "" : ", ") + id_of(member);
   }
   if (others.size() >= catalog::durable_copies || down.empty()) return {.may = true, .reason = {}};
-  return no("while node " + std::string(id) + " drains, pushes would wait: only " +
-            counted(others.size(), catalog::durable_copies) + " needed members would serve, since " + down +
-            " is down. Start it first, or `hansa cluster forget` it if it is lost for ever");
+  return refuse("pushes would fail while node " + std::string(id) + " drains: only " +
+                counted(others.size(), catalog::durable_copies) + " required members could store replicas, since " +
+                down + " is down. Start it first, or run `hansa cluster forget` on it if it is permanently lost");
 }
 
 std::vector<std::string> degraded(const StatusInput& input) {
   std::vector<std::string> out;
   for (const auto& member : input.members) {
-    if (!member.state.alive) out.push_back("member " + id_of(member) + " is dead: it gives no sign of life");
+    if (member.state.alive) continue;
+    const std::string& address = member.state.record.addresses.peer;
+    out.push_back("member " + id_of(member) + " is down: its liveness lease has expired" +
+                  (address.empty() ? "" : " (peer address " + address + ")"));
   }
   const std::size_t alive = serving(input).size();
   if (alive < input.layout.write_copies) {
-    out.push_back("pushes wait: " + counted(alive, input.layout.write_copies) + " needed members are alive");
+    out.push_back("pushes fail: only " + counted(alive, input.layout.write_copies) +
+                  " required members are available to store replicas");
   }
   const bool cluster = !input.cluster.empty() || input.members.size() > 1;
   if (cluster && alive < catalog::durable_copies) {
-    out.emplace_back("only one copy can be made; with two members everything lies on two disks");
+    out.emplace_back("no redundancy for new blobs: fewer than two members are available to store replicas");
   }
   for (const auto& member : input.members) {
     if (!cluster || !member.state.in_layout) continue;
     if (!is_full(input, member)) {
-      out.push_back("member " + id_of(member) + " is filling: it does not hold everything yet");
-    } else if (!member.holds->but.empty()) {
-      out.push_back("member " + id_of(member) + " lacks " + std::to_string(member.holds->but.size()) +
-                    " blobs that nobody could give it");
+      out.push_back("member " + id_of(member) + " is backfilling: it does not have every blob yet");
+    } else if (!member.watermark->exceptions.empty()) {
+      out.push_back("member " + id_of(member) + " lacks " + std::to_string(member.watermark->exceptions.size()) +
+                    " blobs that it has not been able to fetch from another member yet");
     }
   }
   out.insert(out.end(), input.also_degraded.begin(), input.also_degraded.end());

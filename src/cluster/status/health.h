@@ -1,5 +1,5 @@
-// What the operator asks of a cluster before touching it, decided from a picture that one node has of all members.
-// Pure; the picture is a value. Answers are advice for people and scripts: safety never rests on them (H1, H4).
+// Pure functions that assess the health of a cluster from one node's snapshot of all members. The results are advice
+// for operators and scripts. Safety never depends on them (H1, H4).
 #pragma once
 
 #include <optional>
@@ -9,56 +9,58 @@
 #include <vector>
 
 #include "catalog/plan/member_plan.h"
-#include "cluster/status/traffic_history.h"
 #include "cluster/membership/membership.h"
+#include "cluster/status/traffic_history.h"
 
 namespace hansa::cluster {
 
 struct MemberFigures {
   MemberState state;
-  std::optional<catalog::ReplicationWatermark> holds;  // its mark; empty: none yet
+  std::optional<catalog::ReplicationWatermark> watermark;  // Empty if the member has not published one yet.
 };
 
 struct StatusInput {
-  std::string cluster;  // its name or nonce; empty: a single node
-  std::string self;     // who answers
+  std::string cluster;  // The name or nonce of the cluster. Empty for a single node.
+  std::string self;     // The id of the reporting node.
   std::vector<MemberFigures> members;
   catalog::ClusterLayout layout;
+  // The revision at which the layout was written.
   catalog::Revision layout_mod = 0;
-  catalog::Revision newest = 0;            // newest revision that is known
-  std::set<std::string> needed_voters;     // nodes without whose voter there would be no quorum; none if not known
-  std::vector<std::string> also_degraded;  // what others found, in words (voters, the metadata store)
-  std::string metadata = "{}";             // JSON objects for status_json
+  catalog::Revision newest = 0;            // The newest revision known to the reporting node.
+  std::set<std::string> needed_voters;     // Nodes whose etcd voter is needed for a quorum. Empty if unknown.
+  std::vector<std::string> also_degraded;  // Further problems to report, such as those of the metadata store.
+  std::string metadata = "{}";             // This and `voters` are JSON objects that status_json() includes.
   std::string voters = "{}";
-  std::vector<History::Member> history;  // of the last minutes; empty: nobody counts
+  std::vector<TrafficHistory::Member> history;  // Recent traffic. Empty if traffic is not measured.
 };
 
-// Whether a member has, by its mark, all that the catalog named when the newest layout began, `but` apart.
+// Returns true if the member's watermark has reached the revision of the newest layout. It may still have exceptions.
 bool is_full(const StatusInput& input, const MemberFigures& member);
-// Members of the layout that are active and alive: those whose receipts a push can have now.
+// Returns the members of the layout that are active and alive. Only they can store replicas for a push.
 std::vector<const MemberFigures*> serving(const StatusInput& input);
 
 struct MayStop {
   bool may = false;
-  std::string reason;  // why not; empty: it may
+  std::string reason;  // Explains a refusal. Empty if `may` is true.
 };
-// Whether the others go on without `id`: pushes find their copies, every blob that it holds can be had from others,
-// and the voters keep a quorum. Whoever is dead counts for nothing, so the answer never turns to yes because somebody
-// died.
+// Checks whether the cluster keeps working without member `id`: pushes reach their write quorum, every blob of that
+// member is available from another one, and etcd keeps its quorum. Members that are down do not count, so the failure
+// of a member never turns a refusal into a permission.
 MayStop may_stop(std::string_view id, const StatusInput& input);
 
-// Whether the drain of `id` would not stop all pushes: from its begin no copy there counts. What the plan of a drain
-// refuses by itself (catalog/plan/member_plan.h) is not asked here.
+// Checks whether pushes can continue while member `id` drains, during which its replicas do not count. It does not
+// repeat the checks of plan_drain() in catalog/plan/member_plan.h.
 MayStop may_drain(std::string_view id, const StatusInput& input);
 
-// What is not as it should be, in sentences; empty: all is well.
+// Returns one sentence for each problem of the cluster, or none if it is healthy.
 std::vector<std::string> degraded(const StatusInput& input);
 
-// A rule that must be the same everywhere and is not. Members that publish no rules at all are left out.
+// A setting that must be equal on all members but differs.
 struct Drift {
   std::string rule;
-  std::vector<std::vector<std::string>> groups;  // members that agree; a rule that is absent is a value of its own
+  std::vector<std::vector<std::string>> groups;  // Each group has the same value. An absent setting counts as a value.
 };
+// Returns the settings that differ between members. Ignores members that publish no settings.
 std::vector<Drift> drift(const StatusInput& input);
 
 }  // namespace hansa::cluster

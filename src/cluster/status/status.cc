@@ -15,29 +15,29 @@ Json object_of(const std::string& text) {
   return json.is_object() ? json : Json::object();
 }
 
-Json mark_of(const StatusInput& input, const MemberFigures& member) {
-  if (!member.holds) return nullptr;
+Json watermark_of(const StatusInput& input, const MemberFigures& member) {
+  if (!member.watermark) return nullptr;
   Json json = {{"layout", 0}, {"revision", 0}};
-  if (!member.holds->at.empty()) {
-    const auto& [layout, revision] = *member.holds->at.rbegin();
+  if (!member.watermark->at.empty()) {
+    const auto& [layout, revision] = *member.watermark->at.rbegin();
     json["layout"] = layout;
     json["revision"] = revision;
   }
-  json["left_out"] = member.holds->but.size();
+  json["exceptions"] = member.watermark->exceptions.size();
   Json digests = Json::array();
-  for (const oci::Digest& digest : member.holds->but) {
+  for (const oci::Digest& digest : member.watermark->exceptions) {
     if (digests.size() == shown_digests) break;
     digests.push_back(digest.text());
   }
-  json["left_out_digests"] = std::move(digests);
+  json["exception_digests"] = std::move(digests);
   json["full"] = is_full(input, member);
   return json;
 }
 
 Json repair_of(const MemberLoad& load) {
-  return {{"owed", load.missing},
-          {"owed_bytes", load.missing_bytes},
-          {"fetched_bytes", load.filled_bytes},
+  return {{"pending", load.missing},
+          {"pending_bytes", load.missing_bytes},
+          {"fetched_bytes", load.backfilled_bytes},
           {"seconds_left", load.seconds_left ? Json(*load.seconds_left) : Json(nullptr)}};
 }
 
@@ -47,8 +47,8 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
   return {{"id", state.id.value()},
           {"url", state.record.addresses.client},
           {"peer", state.record.addresses.peer},
-          {"role", state.record.role},
-          {"state", state.record.state},
+          {"role", state.record.role_name()},
+          {"state", state.record.state_name()},
           {"alive", state.alive},
           {"in_layout", state.in_layout},
           {"version", state.record.version},
@@ -60,7 +60,7 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
           {"received", state.load.received},
           {"applied", state.load.applied},
           {"lag", input.newest - std::min(input.newest, state.load.applied)},
-          {"holds", mark_of(input, member)},
+          {"watermark", watermark_of(input, member)},
           {"repair", repair_of(state.load)},
           {"may_stop", stop.may},
           {"may_stop_reason", stop.reason}};
@@ -72,7 +72,7 @@ Json drift_of(const StatusInput& input) {
   return out;
 }
 
-Json rates_of(const History::Rates& rates) {
+Json rates_of(const TrafficHistory::Rates& rates) {
   Json out = Json::array();
   for (const auto& rate : rates) out.push_back(rate ? Json(*rate) : Json(nullptr));
   return out;
@@ -90,7 +90,7 @@ Json history_of(const StatusInput& input) {
 Result<MemberFigures> figures_of(catalog::Snapshot& view, catalog::Member entry, const catalog::ClusterLayout& layout) {
   MemberFigures figures;
   HANSA_TRY(figures.state, member_state(view, std::move(entry), layout));
-  if (figures.state.holds) figures.holds = *figures.state.holds;
+  if (figures.state.watermark) figures.watermark = *figures.state.watermark;
   return figures;
 }
 
@@ -108,9 +108,9 @@ Result<StatusInput> status_input(catalog::Snapshot& view, std::string cluster, s
   }
   HANSA_TRY(auto nodes, view.nodes());
   for (auto& entry : nodes) {
-    if (entry.record.state == "gone") continue;
+    if (entry.record.state == catalog::NodeState::gone) continue;
     HANSA_TRY(MemberFigures figures, figures_of(view, std::move(entry), input.layout));
-    // What this node shows now is newer than what it last said.
+    // This node's view is newer than the revision that it last published.
     if (figures.state.id.value() == input.self) figures.state.load.applied = view.revision();
     input.members.push_back(std::move(figures));
   }

@@ -1,26 +1,33 @@
-// Status: the members of a cluster as one JSON document, for GET /v2/_hansa/cluster and `hansa cluster status --json`.
-// A single node is one member. Names are stable; new ones may come. Times are not in it, sizes are bytes.
+// Builds the JSON document that GET /v2/_hansa/cluster and `hansa cluster status --json` return. A single node appears
+// as a cluster of one member. Field names are stable, but fields may be added. Sizes are in bytes, and there are no
+// timestamps.
 //
-//   {"cluster": "nonce, empty for a single node", "self": "id of who answers",
-//    "members": [{"id", "url", "peer", "role": "store", "state": "active|draining", "alive", "in_layout", "version",
-//                 "disk_total", "disk_available", "requests", "uploads",      as it last said itself
-//                 "sent", "received",             bytes of bodies since its start
-//                 "applied",                      revision of its view, as it last said
-//                 "lag",                          revisions between that and the newest that is known here
-//                 "holds": {"layout", "revision", "left_out", "left_out_digests", "full"},  its mark; null: none
-//                 "repair": {"owed", "owed_bytes",            blobs that it lacks and fetches, as it last said
-//                            "fetched_bytes",                 for that since its start
-//                            "seconds_left"},                 at the pace of late; null: nobody can say
-//                 "may_stop", "may_stop_reason"}],                            the reason is empty if it may
-//    "layout": {"number", "members": [ids], "write_copies", "revision"},
-//    "revision": the newest that is known here,
-//    "degraded": ["sentence"],
-//    "drift": [{"rule": "accessControl", "groups": [["n1", "n2"], ["n3"]]}],  members that agree
-//    "metadata": {}, "voters": {},                                            of the store and of managed voters
-//    "history": {"step_seconds", "members": [{"id", "sent": [], "received": []}]}}
-//
-// "left_out_digests" are the first shown_digests of those that "left_out" counts. "history" has what each member moved
-// in the last minutes, in bytes per second, step by step, the newest step last; null: not known.
+//   cluster                      the nonce of the cluster; empty for a single node
+//   self                         the id of the reporting node
+//   revision                     the newest revision known to the reporting node
+//   members[]
+//     id, url, peer, version, alive, in_layout
+//     role, state                "store"; "active" or "draining"
+//     disk_total, disk_available, requests, uploads
+//                                as last published by the member
+//     sent, received             payload bytes since the member started
+//     applied, lag               the last published revision of its view, and how far that is behind `revision`
+//     watermark                  null if the member has not published one
+//       layout, revision         the layout number and the revision that it covers
+//       full                     whether it has reached the revision of the newest layout
+//       exceptions               the number of blobs that it excludes
+//       exception_digests        the first shown_digests of those blobs
+//     repair                     the progress of the backfill, as last published by the member
+//       pending, pending_bytes   the blobs that it still has to fetch
+//       fetched_bytes            bytes backfilled since the member started
+//       seconds_left             an estimate from the recent throughput; null if there is none
+//     may_stop, may_stop_reason  the reason is empty if the member may be stopped
+//   layout                       {number, members: [id], write_copies, revision}
+//   degraded[]                   one sentence for each problem
+//   drift[]                      {rule, groups: [[id]]}; the members of a group have the same value for that setting
+//   metadata, voters             the state of the metadata store and of the managed etcd voters
+//   history                      {step_seconds, members: [{id, sent: [], received: []}]}
+//                                bytes per second for each recent step, oldest first; null if unknown
 #pragma once
 
 #include <string>
@@ -30,13 +37,14 @@
 
 namespace hansa::cluster {
 
-inline constexpr std::size_t shown_digests = 20;  // of those that a mark leaves out
+inline constexpr std::size_t shown_digests = 20;  // The maximum length of "exception_digests".
 
-// The picture that a view has. What it cannot know stays empty: needed_voters, also_degraded, metadata, voters. One
-// member alone that asks itself is alive: a single node gives no sign of life.
+// Collects the status from a view. The caller must set needed_voters, also_degraded, metadata and voters, which the
+// view does not contain. If the reporting node is the only member, it counts as alive, because a single node has no
+// liveness lease.
 Result<StatusInput> status_input(catalog::Snapshot& view, std::string cluster, std::string self);
 
-// Pure. `metadata` and `voters` that are no JSON objects come out as {}.
+// Returns the status document. If `metadata` or `voters` is not a JSON object, it is rendered as {}.
 std::string status_json(const StatusInput& input);
 
 }  // namespace hansa::cluster

@@ -1,4 +1,4 @@
-// Status: what one node says of all members, and whom the operator may stop.
+// Tests the status document and the health checks.
 #include "cluster/status/status.h"
 
 #include <gtest/gtest.h>
@@ -10,8 +10,8 @@
 namespace hansa::cluster {
 namespace {
 
-using catalog::testing::Fixture;
 using catalog::testing::digest;
+using catalog::testing::Fixture;
 using Json = nlohmann::json;
 
 constexpr catalog::Revision layout_mod = 100;
@@ -23,14 +23,14 @@ MemberFigures member(const std::string& id) {
   figures.state.alive = true;
   figures.state.in_layout = true;
   figures.state.load.applied = 150;
-  figures.holds = catalog::ReplicationWatermark{};
-  figures.holds->disk = "disk-" + id;
-  figures.holds->at[7] = 140;
+  figures.watermark = catalog::ReplicationWatermark{};
+  figures.watermark->disk = "disk-" + id;
+  figures.watermark->at[7] = 140;
   return figures;
 }
 
-// A cluster at layout 7 in which all is well.
-StatusInput whole(std::size_t members) {
+// Returns a healthy cluster at layout 7.
+StatusInput healthy_cluster(std::size_t members) {
   StatusInput input;
   input.cluster = "c";
   input.self = "n1";
@@ -45,86 +45,87 @@ StatusInput whole(std::size_t members) {
   return input;
 }
 
-bool says(const std::string& text, const std::string& part) {
+bool contains(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
-TEST(ClusterPlan, OneOfThreeMayStopAndAllIsWell) {
-  const StatusInput input = whole(3);
+TEST(ClusterHealth, AnyOfThreeHealthyMembersMayStop) {
+  const StatusInput input = healthy_cluster(3);
   for (const char* id : {"n1", "n2", "n3"}) EXPECT_TRUE(may_stop(id, input).may) << id;
   EXPECT_TRUE(degraded(input).empty());
 }
 
-TEST(ClusterPlan, TheLastLiveMemberMayNotStop) {
-  StatusInput input = whole(3);
+TEST(ClusterHealth, TheLastLiveMemberMayNotStop) {
+  StatusInput input = healthy_cluster(3);
   input.members[1].state.alive = input.members[2].state.alive = false;
-  EXPECT_TRUE(says(may_stop("n1", input).reason, "no other member is alive"));
-  EXPECT_FALSE(may_stop("n1", whole(1)).may);
+  EXPECT_TRUE(contains(may_stop("n1", input).reason, "no other member is alive"));
+  EXPECT_FALSE(may_stop("n1", healthy_cluster(1)).may);
 }
 
-TEST(ClusterPlan, NobodyMayStopWhoseStopLetsPushesWait) {
-  StatusInput input = whole(3);
+TEST(ClusterHealth, MemberNeededForTheWriteQuorumMayNotStop) {
+  StatusInput input = healthy_cluster(3);
   input.members[2].state.alive = false;
-  EXPECT_TRUE(says(may_stop("n1", input).reason, "pushes would wait: only 1 of 2"));
-  EXPECT_TRUE(may_stop("n3", input).may) << "it does nothing anyway";
-  EXPECT_FALSE(may_stop("n1", whole(2)).may);
+  EXPECT_TRUE(contains(may_stop("n1", input).reason, "pushes would fail: only 1 of 2"));
+  EXPECT_TRUE(may_stop("n3", input).may) << "it is down already";
+  EXPECT_FALSE(may_stop("n1", healthy_cluster(2)).may);
 }
 
-TEST(ClusterPlan, NobodyIsDrainedWithoutWhomPushesWouldWaitForOneThatIsDown) {
-  StatusInput input = whole(3);
+TEST(ClusterHealth, DrainIsRefusedIfPushesWouldNeedAMemberThatIsDown) {
+  StatusInput input = healthy_cluster(3);
   EXPECT_TRUE(may_drain("n1", input).may);
   input.members[2].state.alive = false;
-  EXPECT_TRUE(says(may_drain("n1", input).reason, "since n3 is down"));
-  EXPECT_TRUE(may_drain("n3", input).may) << "nothing there counts anyway";
-  EXPECT_TRUE(may_drain("n1", whole(2)).may) << "the plan says what to do";
+  EXPECT_TRUE(contains(may_drain("n1", input).reason, "since n3 is down"));
+  EXPECT_TRUE(may_drain("n3", input).may) << "its replicas do not count anyway";
+  EXPECT_TRUE(may_drain("n1", healthy_cluster(2)).may) << "plan_drain() handles this case";
   input.members.push_back(member("n4"));
   EXPECT_TRUE(may_drain("n1", input).may);
 }
 
-TEST(ClusterPlan, AMemberThatFillsIsNoHolder) {
-  StatusInput input = whole(3);
-  input.members[2].holds->at[7] = layout_mod - 1;
-  EXPECT_TRUE(says(may_stop("n1", input).reason, "member n3 is still filling"));
+TEST(ClusterHealth, BackfillingMemberDoesNotCountAsAReplica) {
+  StatusInput input = healthy_cluster(3);
+  input.members[2].watermark->at[7] = layout_mod - 1;
+  EXPECT_TRUE(contains(may_stop("n1", input).reason, "member n3 has finished backfilling"));
   EXPECT_TRUE(may_stop("n3", input).may);
-  input = whole(3);
-  input.members[2].holds->disk = "another";
+  input = healthy_cluster(3);
+  input.members[2].watermark->disk = "another";
   EXPECT_FALSE(may_stop("n1", input).may);
-  input = whole(3);
-  input.members[2].holds->at = {{6, 150}};
+  input = healthy_cluster(3);
+  input.members[2].watermark->at = {{6, 150}};
   EXPECT_FALSE(may_stop("n1", input).may);
 }
 
-TEST(ClusterPlan, TheHolderOfABlobThatTheOthersLackMayNotStop) {
-  StatusInput input = whole(3);
-  input.members[1].holds->but = input.members[2].holds->but = {digest("only on n1")};
-  EXPECT_TRUE(says(may_stop("n1", input).reason, digest("only on n1").text()));
+TEST(ClusterHealth, MemberWithTheOnlyReplicaOfABlobMayNotStop) {
+  StatusInput input = healthy_cluster(3);
+  input.members[1].watermark->exceptions = input.members[2].watermark->exceptions = {digest("only on n1")};
+  EXPECT_TRUE(contains(may_stop("n1", input).reason, digest("only on n1").text()));
   EXPECT_TRUE(may_stop("n2", input).may);
-  input.members[0].holds->but = input.members[1].holds->but;  // lost to all: it need not stay for that
+  // No member has the blob, so n1 is not needed for it.
+  input.members[0].watermark->exceptions = input.members[1].watermark->exceptions;
   EXPECT_TRUE(may_stop("n1", input).may);
 }
 
-TEST(ClusterPlan, AVoterThatTheQuorumNeedsMayNotStop) {
-  StatusInput input = whole(4);
+TEST(ClusterHealth, VoterNeededForTheQuorumMayNotStop) {
+  StatusInput input = healthy_cluster(4);
   input.needed_voters = {"n2"};
-  EXPECT_TRUE(says(may_stop("n2", input).reason, "quorum"));
+  EXPECT_TRUE(contains(may_stop("n2", input).reason, "quorum"));
   EXPECT_TRUE(may_stop("n1", input).may);
 }
 
-TEST(ClusterPlan, WhoIsUnknownMayNotStopAndWhoIsNotCountedOnMay) {
-  StatusInput input = whole(3);
-  EXPECT_TRUE(says(may_stop("n9", input).reason, "no member n9"));
+TEST(ClusterHealth, UnknownMemberMayNotStopButOneOutsideTheLayoutMay) {
+  StatusInput input = healthy_cluster(3);
+  EXPECT_TRUE(contains(may_stop("n9", input).reason, "no member n9"));
   input.members.push_back(member("n4"));
   input.members[3].state.in_layout = false;
   EXPECT_TRUE(may_stop("n4", input).may);
-  // A drain has left the layout, and the others are still taking over.
-  input.members[3].state.record.state = "draining";
-  input.members[0].holds->at.clear();
-  input.members[1].holds->at.clear();
+  // The draining member has left the layout, and the others are still backfilling.
+  input.members[3].state.record.state = catalog::NodeState::draining;
+  input.members[0].watermark->at.clear();
+  input.members[1].watermark->at.clear();
   EXPECT_FALSE(may_stop("n4", input).may);
 }
 
-// Properties, over random clusters. `roll` is a small generator with a fixed seed.
-struct Roll {
+// A small random number generator with a fixed seed, for the property tests below.
+struct TestRandom {
   std::uint64_t state;
   std::uint64_t below(std::uint64_t bound) {
     state = state * 6364136223846793005ULL + 1442695040888963407ULL;
@@ -132,60 +133,61 @@ struct Roll {
   }
 };
 
-StatusInput random_cluster(Roll& roll) {
-  StatusInput input = whole(1 + roll.below(5));
+StatusInput random_cluster(TestRandom& random) {
+  StatusInput input = healthy_cluster(1 + random.below(5));
   for (auto& one : input.members) {
-    one.state.alive = roll.below(6) != 0;
-    if (roll.below(8) == 0) one.state.record.state = "draining";
-    if (roll.below(8) == 0) one.state.in_layout = false;
+    one.state.alive = random.below(6) != 0;
+    if (random.below(8) == 0) one.state.record.state = catalog::NodeState::draining;
+    if (random.below(8) == 0) one.state.in_layout = false;
     if (!one.state.in_layout) std::erase(input.layout.members, one.state.id.value());
-    if (roll.below(8) == 0) one.holds->at[7] = layout_mod - 1;
-    if (roll.below(12) == 0) one.holds.reset();
+    if (random.below(8) == 0) one.watermark->at[7] = layout_mod - 1;
+    if (random.below(12) == 0) one.watermark.reset();
     for (const char* blob : {"a", "b"}) {
-      if (one.holds && roll.below(4) == 0) one.holds->but.push_back(digest(blob));
+      if (one.watermark && random.below(4) == 0) one.watermark->exceptions.push_back(digest(blob));
     }
-    if (one.holds) std::ranges::sort(one.holds->but);
-    if (roll.below(10) == 0) input.needed_voters.insert(one.state.id.value());
+    if (one.watermark) std::ranges::sort(one.watermark->exceptions);
+    if (random.below(10) == 0) input.needed_voters.insert(one.state.id.value());
   }
   return input;
 }
 
-// Who surely holds the blob and lives, `without` apart; it was named when the layout began.
-std::size_t holders(const StatusInput& input, const std::string& without, const oci::Digest& blob) {
+// Counts the live members other than `without` whose watermark covers a blob that is as old as the layout.
+std::size_t replica_count(const StatusInput& input, const std::string& without, const oci::Digest& blob) {
   return static_cast<std::size_t>(std::ranges::count_if(input.members, [&](const MemberFigures& one) {
-    return one.state.alive && one.state.id.value() != without && one.holds &&
-           catalog::holds_digest(one.state.id.value(), one.state.record, *one.holds, input.layout, blob, layout_mod);
+    return one.state.alive && one.state.id.value() != without && one.watermark &&
+           catalog::watermark_covers(one.state.id.value(), one.state.record, *one.watermark, input.layout, blob,
+                                     layout_mod);
   }));
 }
 
-TEST(ClusterPlan, AfterEveryStopThatIsAllowedPushesAndPullsGoOn) {
-  Roll roll{11};
+TEST(ClusterHealth, PushesAndPullsContinueAfterEveryPermittedStop) {
+  TestRandom random{11};
   int allowed = 0;
   for (int i = 0; i < 5000; ++i) {
-    const StatusInput input = random_cluster(roll);
+    const StatusInput input = random_cluster(random);
     for (const auto& one : input.members) {
       const std::string& id = one.state.id.value();
       if (!may_stop(id, input).may) continue;
       EXPECT_FALSE(input.needed_voters.contains(id));
-      if (!one.state.in_layout && one.state.record.state == "active") continue;
+      if (!one.state.in_layout && one.state.record.state == catalog::NodeState::active) continue;
       ++allowed;
       StatusInput after = input;
       std::erase_if(after.members, [&](const auto& other) { return other.state.id.value() == id; });
       EXPECT_GE(serving(after).size(), input.layout.write_copies) << i;
-      EXPECT_GE(holders(input, id, digest("whole everywhere")), input.layout.write_copies) << i;
+      EXPECT_GE(replica_count(input, id, digest("whole everywhere")), input.layout.write_copies) << i;
       for (const char* blob : {"a", "b"}) {
-        const bool lacks = one.holds && std::ranges::binary_search(one.holds->but, digest(blob));
-        EXPECT_TRUE(lacks || holders(input, id, digest(blob)) > 0) << i << " " << id << " " << blob;
+        const bool lacks = one.watermark && std::ranges::binary_search(one.watermark->exceptions, digest(blob));
+        EXPECT_TRUE(lacks || replica_count(input, id, digest(blob)) > 0) << i << " " << id << " " << blob;
       }
     }
   }
   EXPECT_GT(allowed, 500);
 }
 
-TEST(ClusterPlan, NoDeathTurnsANoIntoAYes) {
-  Roll roll{12};
+TEST(ClusterHealth, FailureOfAMemberNeverTurnsARefusalIntoAPermission) {
+  TestRandom random{12};
   for (int i = 0; i < 3000; ++i) {
-    const StatusInput input = random_cluster(roll);
+    const StatusInput input = random_cluster(random);
     for (const auto& one : input.members) {
       const std::string& id = one.state.id.value();
       if (may_stop(id, input).may) continue;
@@ -198,39 +200,39 @@ TEST(ClusterPlan, NoDeathTurnsANoIntoAYes) {
   }
 }
 
-TEST(ClusterPlan, SentencesNameWhatIsNotAsItShouldBe) {
-  StatusInput input = whole(3);
+TEST(ClusterHealth, DegradedDescribesEachProblem) {
+  StatusInput input = healthy_cluster(3);
   input.members[1].state.alive = false;
-  input.members[2].holds.reset();
-  input.also_degraded = {"two members rest at two voters"};
+  input.members[2].watermark.reset();
+  input.also_degraded = {"a problem of the voters"};
   std::string all;
   for (const auto& sentence : degraded(input)) all += sentence + "\n";
-  EXPECT_TRUE(says(all, "member n2 is dead")) << all;
-  EXPECT_TRUE(says(all, "member n3 is filling")) << all;
-  EXPECT_TRUE(says(all, "two members rest at two voters")) << all;
-  EXPECT_FALSE(says(all, "only one copy")) << all;
+  EXPECT_TRUE(contains(all, "member n2 is down")) << all;
+  EXPECT_TRUE(contains(all, "member n3 is backfilling")) << all;
+  EXPECT_TRUE(contains(all, "a problem of the voters")) << all;
+  EXPECT_FALSE(contains(all, "no redundancy")) << all;
   input.members[2].state.alive = false;
   all.clear();
   for (const auto& sentence : degraded(input)) all += sentence + "\n";
-  EXPECT_TRUE(says(all, "only one copy can be made")) << all;
-  EXPECT_TRUE(says(all, "pushes wait: 1 of 2")) << all;
+  EXPECT_TRUE(contains(all, "no redundancy for new blobs")) << all;
+  EXPECT_TRUE(contains(all, "pushes fail: only 1 of 2")) << all;
 }
 
-TEST(ClusterPlan, DriftNamesTheRuleAndWhoAgrees) {
-  StatusInput input = whole(4);
+TEST(ClusterHealth, DriftReportsTheSettingAndGroupsOfEqualMembers) {
+  StatusInput input = healthy_cluster(4);
   for (std::size_t i = 0; i < 3; ++i) {
     input.members[i].state.record.settings = {{"accessControl", i == 1 ? "x" : "y"}, {"retention", "z"}};
   }
-  const auto found = drift(input);  // n4 says nothing of its rules
+  const auto found = drift(input);  // n4 publishes no settings.
   ASSERT_EQ(found.size(), 1U);
   EXPECT_EQ(found[0].rule, "accessControl");
   EXPECT_EQ(found[0].groups, (std::vector<std::vector<std::string>>{{"n1", "n3"}, {"n2"}}));
   input.members[2].state.record.settings.erase("retention");
-  EXPECT_EQ(drift(input).size(), 2U) << "a rule that one lacks";
+  EXPECT_EQ(drift(input).size(), 2U) << "an absent setting also differs";
 }
 
-TEST(ClusterStatus, TheDocumentHasItsNames) {
-  StatusInput input = whole(2);
+TEST(ClusterStatus, DocumentHasTheDocumentedFields) {
+  StatusInput input = healthy_cluster(2);
   input.metadata = R"({"reachable":true})";
   input.voters = "no object";
   const Json json = Json::parse(status_json(input));
@@ -246,27 +248,28 @@ TEST(ClusterStatus, TheDocumentHasItsNames) {
   }
   EXPECT_EQ(first.at("lag"), 10);
   EXPECT_EQ(
-      first.at("holds"),
-      (Json{{"layout", 7}, {"revision", 140}, {"left_out", 0}, {"left_out_digests", Json::array()}, {"full", true}}));
+      first.at("watermark"),
+      (Json{
+          {"layout", 7}, {"revision", 140}, {"exceptions", 0}, {"exception_digests", Json::array()}, {"full", true}}));
   EXPECT_EQ(first.at("repair"),
-            (Json{{"owed", 0}, {"owed_bytes", 0}, {"fetched_bytes", 0}, {"seconds_left", nullptr}}));
+            (Json{{"pending", 0}, {"pending_bytes", 0}, {"fetched_bytes", 0}, {"seconds_left", nullptr}}));
   EXPECT_EQ(json.at("metadata").at("reachable"), true);
   EXPECT_EQ(json.at("voters"), Json::object());
 }
 
-TEST(ClusterStatus, TheFirstDigestsThatAMarkLeavesOutAreNamed) {
-  StatusInput input = whole(3);
-  auto& but = input.members[1].holds->but;
-  for (std::size_t i = 0; i < shown_digests + 11; ++i) but.push_back(digest(std::to_string(i)));
-  std::ranges::sort(but);
-  const Json holds = Json::parse(status_json(input)).at("members").at(1).at("holds");
-  EXPECT_EQ(holds.at("left_out"), shown_digests + 11);
-  ASSERT_EQ(holds.at("left_out_digests").size(), shown_digests);
-  EXPECT_EQ(holds.at("left_out_digests").front(), but.front().text());
+TEST(ClusterStatus, ListsTheFirstExceptionsOfAWatermark) {
+  StatusInput input = healthy_cluster(3);
+  auto& exceptions = input.members[1].watermark->exceptions;
+  for (std::size_t i = 0; i < shown_digests + 11; ++i) exceptions.push_back(digest(std::to_string(i)));
+  std::ranges::sort(exceptions);
+  const Json watermark = Json::parse(status_json(input)).at("members").at(1).at("watermark");
+  EXPECT_EQ(watermark.at("exceptions"), shown_digests + 11);
+  ASSERT_EQ(watermark.at("exception_digests").size(), shown_digests);
+  EXPECT_EQ(watermark.at("exception_digests").front(), exceptions.front().text());
 }
 
-TEST(ClusterStatus, TheHistoryIsStepsOfBytesPerSecondAndNullWhereNothingIsKnown) {
-  StatusInput input = whole(2);
+TEST(ClusterStatus, HistoryHasBytesPerSecondAndNullForUnknownSteps) {
+  StatusInput input = healthy_cluster(2);
   input.members[1].state.load.sent = 5000;
   input.members[1].state.load.received = 70;
   input.history = {{.id = "n1", .sent = {std::nullopt, 12}, .received = {std::nullopt, 0}}};
@@ -292,13 +295,13 @@ TEST(ClusterStatus, ASingleNodeIsOneMemberAndIsAlive) {
   EXPECT_EQ(json.at("degraded"), Json::array());
 }
 
-TEST(ClusterStatus, TheGoneAreNotShownAndTheSilentAreDead) {
+TEST(ClusterStatus, OmitsDepartedMembersAndShowsThoseWithoutALeaseAsDown) {
   Fixture fixture;
   for (const char* id : {"n2", "n3"}) {
     catalog::NodeRecord record;
     record.disk = std::string("disk-") + id;
     record.boot = "1";
-    record.state = id == std::string("n3") ? "gone" : "active";
+    record.state = id == std::string("n3") ? catalog::NodeState::gone : catalog::NodeState::active;
     fixture.must([id, record](const catalog::Planning& p) -> Result<catalog::Plan> {
       return catalog::Plan{meta::Commit{p.operation, {}, {{catalog::keys::node(id), encode(record), 0}}, {}},
                            std::nullopt};

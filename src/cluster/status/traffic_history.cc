@@ -23,15 +23,16 @@ std::uint64_t rate(double bytes) {
 
 }  // namespace
 
-History::Cell& History::cell(Series& series, Step step) {
+TrafficHistory::Cell& TrafficHistory::cell(Series& series, Step step) {
   Cell& place = series.cells[step % kept_steps];
   if (place.step != step) place = Cell{.step = step};
   place.known = true;
   return place;
 }
 
-// Over the steps between the two times, each by its part. What lies before the oldest kept step is dropped.
-void History::spread(Series& series, double sent, double received, io::MonotonicTime from, io::MonotonicTime to) {
+// Spreads the bytes proportionally over the steps between `from` and `to`. Drops the part before the oldest kept step.
+void TrafficHistory::spread(Series& series, double sent, double received, io::MonotonicTime from,
+                            io::MonotonicTime to) {
   const Step last = step_of(to);
   if (from >= to) from = to + io::Duration(-1);
   const double whole = seconds(to - from);
@@ -46,49 +47,50 @@ void History::spread(Series& series, double sent, double received, io::Monotonic
   }
 }
 
-void History::note(Series& series, const Said& said, io::MonotonicTime now) {
-  const bool anew = said.boot != series.boot || said.sent < series.sent || said.received < series.received;
-  const std::uint64_t sent = anew ? said.sent : said.sent - series.sent;
-  const std::uint64_t received = anew ? said.received : said.received - series.received;
+void TrafficHistory::add_sample(Series& series, const Sample& sample, io::MonotonicTime now) {
+  const bool restarted = sample.boot != series.boot || sample.sent < series.sent || sample.received < series.received;
+  const std::uint64_t sent = restarted ? sample.sent : sample.sent - series.sent;
+  const std::uint64_t received = restarted ? sample.received : sample.received - series.received;
   cell(series, step_of(now));
   if (sent + received > 0) {
-    // Nobody looked for a while: nothing tells when in that time it was.
-    const bool silent = now - series.looked > history_spread;
+    // After a gap in the samples, the traffic may have occurred at any time during the gap.
+    const bool after_gap = now - series.sampled > history_spread;
     const io::MonotonicTime recent = std::max(series.changed, now + -history_spread);
-    spread(series, static_cast<double>(sent), static_cast<double>(received), silent ? series.looked : recent, now);
+    spread(series, static_cast<double>(sent), static_cast<double>(received), after_gap ? series.sampled : recent, now);
     series.changed = now;
   }
-  series.boot = said.boot;
-  series.sent = said.sent;
-  series.received = said.received;
-  series.looked = now;
+  series.boot = sample.boot;
+  series.sent = sample.sent;
+  series.received = sample.received;
+  series.sampled = now;
 }
 
-void History::look(const std::vector<Said>& members, io::MonotonicTime now) {
+void TrafficHistory::record(const std::vector<Sample>& members, io::MonotonicTime now) {
   if (!first_) first_ = now;
   const Step newest = step_of(now);
-  std::erase_if(series_, [newest](const auto& entry) { return newest - step_of(entry.second.looked) > history_steps; });
-  for (const Said& said : members) {
-    const auto found = series_.find(said.id);
+  std::erase_if(series_,
+                [newest](const auto& entry) { return newest - step_of(entry.second.sampled) > history_steps; });
+  for (const Sample& sample : members) {
+    const auto found = series_.find(sample.id);
     if (found != series_.end()) {
-      note(found->second, said, now);
+      add_sample(found->second, sample, now);
       continue;
     }
     if (series_.size() >= history_members) continue;
-    // What it moved before it was first seen belongs to no step.
-    Series& fresh = series_[said.id];
-    fresh.boot = said.boot;
-    fresh.sent = said.sent;
-    fresh.received = said.received;
-    fresh.looked = fresh.changed = now;
+    // Traffic from before the first sample is not attributed to any step.
+    Series& fresh = series_[sample.id];
+    fresh.boot = sample.boot;
+    fresh.sent = sample.sent;
+    fresh.received = sample.received;
+    fresh.sampled = fresh.changed = now;
     cell(fresh, step_of(now));
   }
 }
 
-std::vector<History::Member> History::show(io::MonotonicTime now) const {
+std::vector<TrafficHistory::Member> TrafficHistory::show(io::MonotonicTime now) const {
   std::vector<Member> out;
   if (!first_) return out;
-  const Step end = step_of(now + -history_settle);  // the first that is not shown
+  const Step end = step_of(now + -history_settle);  // The first step that is not shown.
   const Step begin = std::max(step_of(*first_), end - std::min<Step>(end, history_steps));
   for (const auto& [id, series] : series_) {
     Member member{.id = id, .sent = {}, .received = {}};

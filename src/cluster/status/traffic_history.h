@@ -1,12 +1,12 @@
-// History: how many bytes each member has moved per second over the last ten minutes, so that whoever opens the cluster
-// page sees them at once. For people; nothing is decided by it.
+// TrafficHistory records the traffic of each member over the last ten minutes, so that the cluster page can show a full
+// chart as soon as it is opened. It is for display only.
 //
-// Pure: a value that is fed with what the members say (their leases' counters) and with the time at which they were
-// looked at. Time is cut into steps; what came between two looks is spread over the steps that it lies in. A counter
-// that goes back, or another boot, is a member that began anew. A step in which a member was not looked at, since it
-// was dead or this node did not run, is unknown.
+// The caller passes in samples of the members' byte counters with the current time. Time is divided into steps, and the
+// increase between two samples is spread over the steps between them. A counter that decreases, or a new boot id, means
+// that the member has restarted. A step without a sample, because the member was down or this node was not running, is
+// unknown. Memory is bounded by history_members series of history_steps steps.
 //
-// Bounded: history_members series of history_steps steps. Thread rule: none; its owner guards it.
+// Thread safety: not thread-safe.
 #pragma once
 
 #include <array>
@@ -21,39 +21,41 @@
 namespace hansa::cluster {
 
 inline constexpr io::Duration history_step = std::chrono::seconds(5);
-inline constexpr std::size_t history_steps = 120;   // that are shown
-inline constexpr std::size_t history_members = 64;  // further members have no history
-// Members speak every few seconds at most, and only of what is worth it: bytes that a sign of life brings moved within
-// this time before it, not since the one before, which may be long ago.
+inline constexpr std::size_t history_steps = 120;   // The number of steps that are shown.
+inline constexpr std::size_t history_members = 64;  // Further members have no history.
+// Members publish their counters every few seconds, and only after a large enough change. An increase is therefore
+// attributed to this period before the sample, and not to the whole time since the last change.
 inline constexpr io::Duration history_spread = std::chrono::seconds(4);
-// What moved within this time may not have been told yet: a step is shown once it has passed.
+// Traffic may be reported this late, so a step is shown only this long after its end.
 inline constexpr io::Duration history_settle = std::chrono::seconds(3);
 
-class History {
+class TrafficHistory {
  public:
-  // What one living member says.
-  struct Said {
+  // The counters of one live member.
+  struct Sample {
     std::string id;
-    std::string boot;            // nonce of the start since which it counts
+    std::string boot;            // Identifies the run of the process to which the counters belong.
     std::uint64_t sent = 0;      // bytes
     std::uint64_t received = 0;  // bytes
   };
-  // A look at all members that live. `now` never goes back.
-  void look(const std::vector<Said>& members, io::MonotonicTime now);
+  // Records one sample for each live member. `now` must not decrease between calls.
+  void record(const std::vector<Sample>& members, io::MonotonicTime now);
 
-  using Rates = std::vector<std::optional<std::uint64_t>>;  // bytes per second, oldest first; empty: unknown
+  // Bytes per second for each step, oldest first. nullopt means unknown.
+  using Rates = std::vector<std::optional<std::uint64_t>>;
   struct Member {
     std::string id;
     Rates sent;
     Rates received;
   };
-  // Of every member with a known step, in the order of their ids; all have the same steps, at most history_steps, of
-  // which the last is the newest complete one.
+  // Returns the series of all members with at least one known step, sorted by id. All series cover the same steps, at
+  // most history_steps, and end with the newest complete step.
   std::vector<Member> show(io::MonotonicTime now) const;
 
  private:
-  static constexpr std::size_t kept_steps = history_steps + 4;  // those that are not shown yet are filled meanwhile
-  using Step = std::uint64_t;                                   // number of the step since the clock's origin
+  // The extra steps collect traffic before they are shown.
+  static constexpr std::size_t kept_steps = history_steps + 4;
+  using Step = std::uint64_t;  // The number of steps since the origin of the clock.
   struct Cell {
     Step step = 0;
     bool known = false;
@@ -64,16 +66,16 @@ class History {
     std::string boot;
     std::uint64_t sent = 0;
     std::uint64_t received = 0;
-    io::MonotonicTime looked;   // last
-    io::MonotonicTime changed;  // when the counters were last seen to move
+    io::MonotonicTime sampled;  // The time of the last sample.
+    io::MonotonicTime changed;  // The time of the last sample that showed an increase.
     std::array<Cell, kept_steps> cells;
   };
-  static void note(Series& series, const Said& said, io::MonotonicTime now);
+  static void add_sample(Series& series, const Sample& sample, io::MonotonicTime now);
   static void spread(Series& series, double sent, double received, io::MonotonicTime from, io::MonotonicTime to);
   static Cell& cell(Series& series, Step step);
 
   std::map<std::string, Series> series_;
-  std::optional<io::MonotonicTime> first_;  // look
+  std::optional<io::MonotonicTime> first_;  // The time of the first sample.
 };
 
 }  // namespace hansa::cluster

@@ -1,4 +1,4 @@
-// Drivers and holders of several members over one metadata store, in virtual time. For tests only.
+// A test fixture that runs the MemberDriver and Replicator of several members on one metadata store, in virtual time.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -6,9 +6,9 @@
 #include <set>
 
 #include "catalog/testing/fixture.h"
-#include "cluster/replication/replicator.h"
 #include "cluster/membership/member_driver.h"
 #include "cluster/membership/members.h"
+#include "cluster/replication/replicator.h"
 #include "io/wait.h"
 
 namespace hansa::cluster::testing {
@@ -19,12 +19,12 @@ inline Error unused() {
   return make_error(ErrorCode::unsupported, "not in this test");
 }
 
-// Knows which digests lie here, and nothing else.
-class Shelf final : public blob::BlobStore {
+// A blob store that only records which digests are present. It supports only stat().
+class FakeBlobStore final : public blob::BlobStore {
  public:
   io::Task<Result<blob::BlobInfo>> stat(oci::Digest d) override {
-    if (broken) co_return make_error(ErrorCode::io, "the disk fails");
-    if (seek > io::Duration::zero()) HANSA_CO_CHECK(co_await io::sleep_for(seek));
+    if (broken) co_return make_error(ErrorCode::io, "injected disk error");
+    if (stat_latency > io::Duration::zero()) HANSA_CO_CHECK(co_await io::sleep_for(stat_latency));
     if (here.contains(d)) co_return blob::BlobInfo{1};
     co_return make_error(ErrorCode::not_found, Subject::blob, d.text() + " is not here");
   }
@@ -38,15 +38,15 @@ class Shelf final : public blob::BlobStore {
   io::Task<Result<std::shared_ptr<blob::StagedReader>>> read_staged(std::string) override { co_return unused(); }
   io::Task<Result<void>> discard_staged(std::string) override { co_return unused(); }
   io::Task<Result<std::vector<std::string>>> list_staged() override { co_return unused(); }
-  io::Task<Result<blob::Receipt>> finish(std::shared_ptr<blob::StagedBlob>, oci::Digest) override {
+  io::Task<Result<blob::DurabilityReceipt>> finish(std::shared_ptr<blob::StagedBlob>, oci::Digest) override {
     co_return unused();
   }
-  io::Task<Result<blob::Receipt>> put(oci::Digest, std::string) override { co_return unused(); }
-  io::Task<Result<blob::Receipt>> renew_receipt(oci::Digest) override { co_return unused(); }
+  io::Task<Result<blob::DurabilityReceipt>> put(oci::Digest, std::string) override { co_return unused(); }
+  io::Task<Result<blob::DurabilityReceipt>> renew_receipt(oci::Digest) override { co_return unused(); }
 
   std::set<oci::Digest> here;
   bool broken = false;
-  io::Duration seek{};  // until it is known whether a blob is here
+  io::Duration stat_latency{};  // The latency of stat().
 };
 
 class Cluster;
@@ -59,9 +59,9 @@ struct Member {
   sim::World& world;
   sim::SimExecutor executor;
   sim::SimClock clock;
-  Shelf& shelf;
+  FakeBlobStore& disk;
   std::unique_ptr<MemberDriver> driver;
-  std::unique_ptr<Replicator> holder;
+  std::unique_ptr<Replicator> replicator;
   std::unique_ptr<io::TaskScope> scope;
 };
 
@@ -70,8 +70,9 @@ class Cluster : public ::testing::Test {
   friend struct Member;
   Cluster() {
     fixture.must([](const catalog::Planning& p) -> Result<catalog::Plan> {
-      return catalog::Plan{meta::Commit{p.operation, {}, {{"task/layout", catalog::encode_operation_id(p.operation), 0}}, {}},
-                           std::nullopt};
+      return catalog::Plan{
+          meta::Commit{p.operation, {}, {{"task/layout", catalog::encode_operation_id(p.operation), 0}}, {}},
+          std::nullopt};
     });
     task = {"task/layout", fixture.now().get("task/layout").value()->create};
     start("n1");
@@ -87,22 +88,22 @@ class Cluster : public ::testing::Test {
     members[id] = std::make_unique<Member>(*this, id, boot);
     return *members[id];
   }
-  // Dies: its sign of life goes with its lease.
+  // Stops the member abruptly and waits until its liveness lease has expired.
   void kill(const std::string& id) {
     members.erase(id);
     EXPECT_TRUE(until([this, &id] { return fixture.now().mod_of(catalog::keys::alive(id)).value() == 0; }));
   }
-  // A blob with receipts of these members.
+  // Pushes a blob that is stored on the members `on`.
   void push(const std::string& content, const std::vector<std::string>& on, const std::string& repository = "app") {
-    std::vector<catalog::Receipt> receipts;
+    std::vector<catalog::ReplicaReceipt> receipts;
     for (const std::string& id : on) {
-      shelves[id].here.insert(digest(content));
+      disks[id].here.insert(digest(content));
       receipts.push_back({id, id == "n1" ? "disk-1" : "disk-" + id, fixture.catalog->newest_tick()});
     }
     const catalog::LinkUpload upload{catalog::testing::name(repository), digest(content), 1, receipts};
     fixture.must([upload](const catalog::Planning& p) { return plan_link(p, upload); });
   }
-  // A manifest whose references stand in its body only, which nobody has read.
+  // Adds a manifest whose references are only in its body, which no member has loaded.
   std::shared_ptr<const oci::Manifest> put_large(const std::string& id) {
     std::vector<std::string> layers;
     for (int i = 0; i < 500; ++i) layers.push_back("layer" + std::to_string(i));
@@ -120,90 +121,91 @@ class Cluster : public ::testing::Test {
     return fixture.world.run_until(done, limit);
   }
   std::size_t layout_size() { return fixture.now().layout().value()->record.members.size(); }
-  std::string state(const std::string& id) { return fixture.now().node(id).value()->record.state; }
-  bool holds(const std::string& id, const std::string& content) {
+  std::string state(const std::string& id) { return fixture.now().node(id).value()->record.state_name(); }
+  // Returns true if the member's watermark covers the blob.
+  bool covers(const std::string& id, const std::string& content) {
     auto view = fixture.now();
-    const auto mark = view.holds(id).value();
-    return mark && holds_digest(id, view.node(id).value()->record, mark->record, view.layout().value()->record,
-                                digest(content), view.since_of(digest(content)).value());
+    const auto stored = view.watermark(id).value();
+    return stored && watermark_covers(id, view.node(id).value()->record, stored->record, view.layout().value()->record,
+                                      digest(content), view.referenced_since(digest(content)).value());
   }
-  // The second member comes back with all of these blobs, and a disk that is looked through for ten seconds.
+  // Restarts n2 with `blobs` blobs on a disk whose scan takes ten seconds.
   void restart_slowly(int blobs) {
     for (int i = 0; i < blobs; ++i) push("x" + std::to_string(i), {"n1"});
-    shelves["n2"].here = shelves["n1"].here;
+    disks["n2"].here = disks["n1"].here;
     start("n2");
-    ASSERT_TRUE(until([this, blobs] { return holds("n2", "x" + std::to_string(blobs - 1)); }));
+    ASSERT_TRUE(until([this, blobs] { return covers("n2", "x" + std::to_string(blobs - 1)); }));
     kill("n2");
-    shelves["n2"].seek = io::Duration(std::chrono::seconds(10)) / blobs;
+    disks["n2"].stat_latency = io::Duration(std::chrono::seconds(10)) / blobs;
     start("n2", "boot-2");
     fixture.world.run_for(std::chrono::milliseconds(100));
   }
   void lose(const std::string& id, const std::string& content) {
-    shelves[id].here.erase(digest(content));
-    members[id]->holder->note_lost(digest(content));
+    disks[id].here.erase(digest(content));
+    members[id]->replicator->note_lost(digest(content));
   }
   void drain(const std::string& id) {
     fixture.must([id](const catalog::Planning& p) { return plan_drain(p, id); });
   }
 
   catalog::testing::Fixture fixture;
-  std::map<std::string, Shelf> shelves;
-  std::map<std::string, catalog::AliveRecord> loads;  // that they will tell
+  std::map<std::string, FakeBlobStore> disks;
+  std::map<std::string, catalog::AliveRecord> loads;  // The load figures that each member will publish.
   bool network = true;
-  bool numbers_are_written = true;  // of marks, to the members' disks
+  bool can_write_numbers = true;  // If false, members fail to store watermark numbers.
   std::uint64_t last_number = 0;
-  io::Duration transfer{};  // of a blob between members
-  int fetches = 0;          // that were tried
-  catalog::TaskHold task;
+  io::Duration transfer{};  // The duration of each fetch.
+  int fetches = 0;          // The number of attempted fetches.
+  catalog::TaskLeadership task;
   std::map<std::string, std::unique_ptr<Member>> members;
 };
 
 inline Member::Member(Cluster& cluster, const std::string& id, const std::string& boot)
-    : world(cluster.fixture.world), executor(world, id), clock(world, id), shelf(cluster.shelves[id]) {
+    : world(cluster.fixture.world), executor(world, id), clock(world, id), disk(cluster.disks[id]) {
   driver = std::make_unique<MemberDriver>(
       *cluster.fixture.store, *cluster.fixture.catalog, cluster.fixture.log, id,
       [&load = cluster.loads[id]] {
         load.uploads = 7;
         return load;
       },
-      [task = cluster.task]() -> io::Task<Result<std::optional<catalog::TaskHold>>> { co_return task; });
+      [task = cluster.task]() -> io::Task<Result<std::optional<catalog::TaskLeadership>>> { co_return task; });
   auto fetch = [&cluster, this](oci::Digest d) -> io::Task<Result<void>> {
     ++cluster.fetches;
     HANSA_CO_CHECK(co_await io::sleep_for(cluster.transfer));
-    if (shelf.broken) co_return make_error(ErrorCode::io, "the disk fails");
-    for (const auto& [other, there] : cluster.shelves) {
+    if (disk.broken) co_return make_error(ErrorCode::io, "injected disk error");
+    for (const auto& [other, there] : cluster.disks) {
       if (!cluster.network || !there.here.contains(d)) continue;
-      shelf.here.insert(d);
+      disk.here.insert(d);
       co_return Result<void>{};
     }
-    co_return make_error(ErrorCode::unavailable, "nobody answers");
+    co_return make_error(ErrorCode::unavailable, "no peer responds");
   };
-  auto number_mark = [&cluster]() -> io::Task<Result<std::uint64_t>> {
-    if (!cluster.numbers_are_written) co_return make_error(ErrorCode::io, "the disk fails");
+  auto next_watermark_number = [&cluster]() -> io::Task<Result<std::uint64_t>> {
+    if (!cluster.can_write_numbers) co_return make_error(ErrorCode::io, "injected disk error");
     co_return ++cluster.last_number;
   };
-  holder = std::make_unique<Replicator>(Replicator::Ports{.store = *cluster.fixture.store,
-                                                  .catalog = *cluster.fixture.catalog,
-                                                  .blobs = shelf,
-                                                  .clock = clock,
-                                                  .log = cluster.fixture.log,
-                                                  .node = id,
-                                                  .disk = id == "n1" ? "disk-1" : "disk-" + id,
-                                                  .boot = boot,
-                                                  .fetch = fetch,
-                                                  .number_mark = number_mark});
+  replicator = std::make_unique<Replicator>(Replicator::Ports{.store = *cluster.fixture.store,
+                                                              .catalog = *cluster.fixture.catalog,
+                                                              .blobs = disk,
+                                                              .clock = clock,
+                                                              .log = cluster.fixture.log,
+                                                              .node = id,
+                                                              .disk = id == "n1" ? "disk-1" : "disk-" + id,
+                                                              .boot = boot,
+                                                              .fetch = fetch,
+                                                              .next_watermark_number = next_watermark_number});
   scope = std::make_unique<io::TaskScope>(executor);
   const auto record = cluster.record_of(id, boot);
   EXPECT_TRUE(sim::run(world, executor, driver->start(record)));
   driver->run(*scope);
-  holder->run(*scope);
+  replicator->run(*scope);
 }
 
 inline void Member::stop() {
   if (!scope) return;
   sim::run(world, executor, scope->close());
   scope.reset();
-  holder.reset();
+  replicator.reset();
   driver.reset();
 }
 

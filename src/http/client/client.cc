@@ -5,36 +5,32 @@
 
 #include <vector>
 
-#include "http/transport/body.h"
 #include "http/client/client_loop.h"
-#include "http/transport/outgoing.h"
 #include "http/protocol/response_head.h"
 #include "http/protocol/text.h"
+#include "http/transport/body.h"
+#include "http/transport/outgoing.h"
 
 namespace hansa::http {
 namespace {
 
-constexpr int most_interim_answers = 8;
+constexpr int max_interim_responses = 8;
 
-Error no_answer(Error cause) {
+Error no_response(Error cause) {
   if (cause.code == ErrorCode::cancelled) return cause;
-  return make_error(ErrorCode::ambiguous, "the request was sent and not answered: " + cause.message);
-}
-
-bool breaks_line(std::string_view text) {
-  return text.find_first_of(std::string_view("\r\n\0", 3)) != std::string_view::npos;
+  return make_error(ErrorCode::ambiguous, "the request was sent but no response arrived: " + cause.message);
 }
 
 Result<std::string> request_head(const std::string& address, const ClientRequest& request) {
   if (request.target.empty() || request.target.find_first_of(std::string_view(" \r\n\0", 4)) != std::string::npos) {
-    return make_error(ErrorCode::invalid, Subject::request, "a request target may not be empty or hold spaces");
+    return make_error(ErrorCode::invalid, Subject::request, "the request target must not be empty or contain spaces");
   }
   std::string head = std::string(to_string(request.method)) + " " + request.target + " HTTP/1.1\r\nHost: " + address;
   head += "\r\n";
   for (const auto& [name, value] : request.headers.fields()) {
-    if (name.empty() || name.find_first_of(": \t") != std::string::npos || breaks_line(name) || breaks_line(value)) {
+    if (!is_valid_field(name, value)) {
       return make_error(ErrorCode::invalid, Subject::request,
-                        "a request header field holds a line break or has no valid name");
+                        "a request header field contains a line break or has an invalid name");
     }
     head += name + ": " + value + "\r\n";
   }
@@ -54,12 +50,12 @@ class EmptySource final : public io::ByteSource {
   io::Task<Result<std::size_t>> read(Bytes) override { co_return std::size_t{0}; }
 };
 
-// An answer's body with its connection, which is kept at the end.
-class AnswerBody final : public io::ByteSource {
+// A response body that owns its connection and, if `keep` is set, returns it to the pool at the end.
+class ResponseBodySource final : public io::ByteSource {
  public:
-  AnswerBody(ConnectionPtr connection, BodyFraming framing, bool keep)
+  ResponseBodySource(ConnectionPtr connection, BodyFraming framing, bool keep)
       : connection_(std::move(connection)), body_(connection_->channel, framing), keep_(keep) {}
-  ~AnswerBody() override {
+  ~ResponseBodySource() override {
     if (connection_ == nullptr) return;
     io::Executor& executor = connection_->loop->executor;
     if (executor.on_this_thread()) return;
@@ -86,14 +82,14 @@ class AnswerBody final : public io::ByteSource {
   bool keep_;
 };
 
-// One attempt on one connection.
+// One attempt to send a request on one connection.
 class Exchange {
  public:
   Exchange(ConnectionPtr connection, const ClientRequest& request)
       : connection_(std::move(connection)), channel_(connection_->channel), request_(request) {}
 
   io::Task<Result<ClientResponse>> run(std::string head);
-  // It failed in a way that a server's closing of an idle connection explains.
+  // Returns true if the failure suggests that the server had already closed the idle connection.
   bool stale() const { return stale_; }
 
  private:
@@ -101,18 +97,18 @@ class Exchange {
   io::Task<Result<ResponseHead>> read_head();
   io::Task<Result<ResponseHead>> final_head();
   ClientResponse finish(ResponseHead head);
-  bool answer_begun();
+  bool response_started();
 
   ConnectionPtr connection_;
   Channel& channel_;
   const ClientRequest& request_;
   bool body_begun_ = false;
-  bool whole_ = true;  // the request was sent completely
+  bool fully_sent_ = true;  // The request was sent completely.
   bool stale_ = false;
-  bool settled_ = false;  // the body's source failed: its error is the request's
+  bool source_failed_ = false;  // The body source failed, so its error is returned unchanged.
 };
 
-bool Exchange::answer_begun() {
+bool Exchange::response_started() {
   if (!channel_.input().empty()) return true;
   const Step step = channel_.fill();
   return step.kind == Step::Kind::moved;
@@ -120,24 +116,24 @@ bool Exchange::answer_begun() {
 
 io::Task<Result<void>> Exchange::send_body() {
   body_begun_ = true;
-  OutgoingBody body{
-      .what = "the request body", .length = request_.length, .chunked = !request_.length.has_value(), .enough = [this] {
-        return answer_begun();
-      }};
+  OutgoingBody body{.what = "the request body",
+                    .length = request_.length,
+                    .chunked = !request_.length.has_value(),
+                    .should_stop = [this] { return response_started(); }};
   auto end = co_await send_source(channel_, request_.body, std::move(body));
-  whole_ = end.kind == OutgoingEnd::Kind::complete;
-  if (!whole_) channel_.stream.abort();  // whatever was sent must not look like the whole
-  settled_ = end.kind == OutgoingEnd::Kind::source;
-  if (settled_) co_return std::move(*end.error);
-  // A server that closed may have said why before.
-  if (end.kind == OutgoingEnd::Kind::channel && !answer_begun()) co_return std::move(*end.error);
+  fully_sent_ = end.kind == OutgoingEnd::Kind::complete;
+  if (!fully_sent_) channel_.stream.abort();  // The server must not mistake a partial body for a complete one.
+  source_failed_ = end.kind == OutgoingEnd::Kind::source;
+  if (source_failed_) co_return std::move(*end.error);
+  // The server may have sent an error response before it closed the connection.
+  if (end.kind == OutgoingEnd::Kind::channel && !response_started()) co_return std::move(*end.error);
   co_return Result<void>{};
 }
 
 io::Task<Result<ResponseHead>> Exchange::read_head() {
   const ClientLimits& limits = connection_->loop->shared->options.limits;
   HeadScanner scanner({.bytes = limits.header_bytes, .fields = limits.header_fields});
-  const Tick deadline = channel_.loop.deadline(limits.answer_timeout);
+  const Tick deadline = channel_.loop.idle_timer.deadline(limits.response_timeout);
   for (;;) {
     const auto length = scanner.scan(channel_.input());
     if (!length) co_return make_error(ErrorCode::invalid, length.error().message);
@@ -152,26 +148,26 @@ io::Task<Result<ResponseHead>> Exchange::read_head() {
     if (step.kind == Step::Kind::moved) continue;
     if (!step.would_block()) {
       stale_ = connection_->used && !body_begun_ && channel_.input().empty();
-      co_return step_error(step, "the wait for the answer");
+      co_return step_error(step, "the wait for the response");
     }
     const Wake wake = co_await channel_.wait(step, deadline);
-    if (wake != Wake::ready) co_return wake_error(wake, "the answer");
+    if (wake != Wake::ready) co_return wake_error(wake, "the response");
   }
 }
 
-// Interim answers are passed over; "100 Continue" lets the body go.
+// Skips interim responses, and sends the request body on "100 Continue".
 io::Task<Result<ResponseHead>> Exchange::final_head() {
-  bool held = request_.body != nullptr && request_.expect_continue;
-  for (int i = 0; i < most_interim_answers; ++i) {
+  bool body_withheld = request_.body != nullptr && request_.expect_continue;
+  for (int i = 0; i < max_interim_responses; ++i) {
     HANSA_CO_TRY(ResponseHead head, co_await read_head());
     if (!head.interim()) {
-      if (held) whole_ = false;  // the server did not want the body
+      if (body_withheld) fully_sent_ = false;  // The server responded without asking for the body.
       co_return head;
     }
     if (head.status == 101) break;
-    if (head.status == 100 && std::exchange(held, false)) HANSA_CO_CHECK(co_await send_body());
+    if (head.status == 100 && std::exchange(body_withheld, false)) HANSA_CO_CHECK(co_await send_body());
   }
-  co_return make_error(ErrorCode::invalid, "interim answers without a final one");
+  co_return make_error(ErrorCode::invalid, "the server sent interim responses but no final response");
 }
 
 ClientResponse Exchange::finish(ResponseHead head) {
@@ -179,19 +175,19 @@ ClientResponse Exchange::finish(ResponseHead head) {
       .status = head.status, .headers = std::move(head.headers), .content_length = head.content_length, .body = {}};
   const bool body = may_have_body(head, request_.method == Method::head);
   const bool until_close = body && !head.chunked && !head.content_length;
-  const bool keep = whole_ && head.keep_alive && !until_close;
+  const bool keep = fully_sent_ && head.keep_alive && !until_close;
   if (!body || (!head.chunked && head.content_length == std::uint64_t{0})) {
     const auto loop = connection_->loop;
     if (keep) loop->keep(std::move(connection_));
     response.body = std::make_shared<EmptySource>();
     return response;
   }
-  const BodyFraming framing{.what = "the answer's body",
+  const BodyFraming framing{.what = "the response body",
                             .length = head.content_length.value_or(0),
                             .chunked = head.chunked,
                             .until_close = until_close,
                             .expects_continue = false};
-  response.body = std::make_shared<AnswerBody>(std::move(connection_), framing, keep);
+  response.body = std::make_shared<ResponseBodySource>(std::move(connection_), framing, keep);
   return response;
 }
 
@@ -200,14 +196,14 @@ io::Task<Result<ClientResponse>> Exchange::run(std::string head) {
   auto sent = co_await channel_.send(as_bytes(head), {}, body_follows, "the request");
   if (!sent) {
     stale_ = connection_->used && sent.error().code == ErrorCode::disconnected;
-    co_return no_answer(std::move(sent).error());
+    co_return no_response(std::move(sent).error());
   }
   Result<void> body;
   if (body_follows) body = co_await send_body();
-  if (!body) co_return settled_ ? std::move(body).error() : no_answer(std::move(body).error());
-  auto answer = co_await final_head();
-  if (!answer) co_return settled_ ? std::move(answer).error() : no_answer(std::move(answer).error());
-  co_return finish(std::move(*answer));
+  if (!body) co_return source_failed_ ? std::move(body).error() : no_response(std::move(body).error());
+  auto received = co_await final_head();
+  if (!received) co_return source_failed_ ? std::move(received).error() : no_response(std::move(received).error());
+  co_return finish(std::move(*received));
 }
 
 io::Task<void> close_loop(std::shared_ptr<ClientLoop> loop) {
@@ -225,7 +221,7 @@ struct Client::State {
     for (const auto& loop : loops) {
       if (&loop->executor == &executor) return loop;
     }
-    HANSA_ASSERT(false, "requests are sent from one of the client's loops");
+    HANSA_ASSERT(false, "send() must run on one of the client's loops");
   }
 };
 
@@ -233,7 +229,7 @@ Client::Client(io::asio::EventLoops& loops, ClientOptions options) : state_(std:
   state_->shared = std::make_shared<ClientShared>(std::move(options));
   for (std::size_t i = 0; i < loops.size(); ++i) {
     state_->loops.push_back(std::make_shared<ClientLoop>(state_->shared, loops.loop(i), loops.executor(i)));
-    // OpenSSL's writes to a connection that the server has reset raise SIGPIPE, which no flag prevents.
+    // OpenSSL raises SIGPIPE when it writes to a reset connection, and no flag prevents that.
     loops.executor(i).post([] {
       sigset_t signals;
       ::sigemptyset(&signals);
@@ -254,7 +250,10 @@ Result<std::unique_ptr<Client>> Client::make(io::asio::EventLoops& loops, Client
   std::unique_ptr<Client> client(new Client(loops, std::move(options)));
   const auto& tls = client->state_->shared->options.tls;
   if (tls) {
-    HANSA_TRY(client->state_->shared->tls, TlsContext::load_client(*tls));
+    HANSA_TRY(auto context, TlsContext::load_client(*tls));
+    ClientShared& shared = *client->state_->shared;
+    const MutexLock lock(shared.tls_lock);
+    shared.tls = std::move(context);
   }
   return client;
 }
@@ -287,10 +286,11 @@ io::Task<Result<ClientResponse>> Client::send(std::string address, ClientRequest
   if (kept != nullptr) {
     loop->shared->reused.fetch_add(1, std::memory_order_relaxed);
     Exchange exchange(std::move(kept), request);
-    auto answer = co_await exchange.run(head);
-    if (answer || !request.idempotent || !exchange.stale()) co_return answer;
+    auto received = co_await exchange.run(head);
+    if (received || !request.idempotent || !exchange.stale()) co_return received;
   }
-  const std::uint64_t generation = loop->shared->generation.load();  // first: a reload in between makes it an old one
+  // Read the generation before the context, so that a concurrent reload marks this connection as outdated.
+  const std::uint64_t generation = loop->shared->generation.load();
   std::shared_ptr<TlsContext> tls = loop->shared->current_tls();
   if (pinned) {
     HANSA_CO_TRY(tls, TlsContext::pinned_client(request.pinned_ca));

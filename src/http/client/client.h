@@ -1,18 +1,20 @@
-// Client: HTTP/1.1 requests to other servers over TCP or TLS, on the event loop of whoever awaits them. Connections are
-// kept per loop and target and used again; bodies stream in both directions without passing through a parser.
+// An HTTP/1.1 client over TCP or TLS that runs on the caller's event loop. Idle connections are pooled per loop and
+// target. Bodies stream in both directions without passing through a parser.
 //
-//   HANSA_CO_TRY(auto answer, co_await client.send("10.0.0.7:5001", std::move(request)));
+//   HANSA_CO_TRY(auto response, co_await client.send("10.0.0.7:5001", std::move(request)));
 //
-// What an error says about the request:
-//   unavailable   nothing of it was sent: the name is unknown, no connection, no TLS
-//   ambiguous     all or a part of it was sent and there was no (intelligible) answer within the time limits
-//   cancelled     the task was cancelled; the request may have been served
-//   anything else the request's body source failed with this; the request was cut
-// A request that is `idempotent` is sent once more on a fresh connection, if a kept one turns out to be closed before a
-// byte of the answer came and before the body was begun.
+// The error code tells the caller what happened to the request:
+//   unavailable   Nothing was sent, because name resolution, the connection or the TLS handshake failed.
+//   ambiguous     Some or all of the request was sent, and no valid response arrived in time.
+//   cancelled     The task was cancelled. The server may have processed the request.
+//   other codes   The request was malformed, or its body source failed with this error and the request was aborted.
 //
-// An answer that begins before the request's body was sent whole ends the sending; such a connection is not kept.
-// Thread rule: send() on the loops given; an answer's body is read on the loop that got it, and dropped anywhere.
+// An `idempotent` request is retried once on a new connection if a pooled connection turns out to be closed before any
+// of the body was sent and before any response byte arrived. If the response starts before the whole request body is
+// sent, the client stops sending and does not reuse the connection.
+//
+// Thread safety: call send() on one of the client's loops, and read the response body on that same loop. The body may
+// be destroyed on any thread.
 #pragma once
 
 #include "http/protocol/message.h"
@@ -21,37 +23,37 @@
 
 namespace hansa::http {
 
-// Times are idle times, as the server's.
+// As in the server, timeouts limit inactivity and not the total duration of a transfer.
 struct ClientLimits {
-  std::size_t header_bytes = 64 * 1024;  // of an answer
+  std::size_t header_bytes = 64 * 1024;  // Maximum size of a response head.
   std::size_t header_fields = 128;
-  std::size_t kept_per_target = 8;                           // idle connections, per loop
-  std::size_t kept = 64;                                     // idle connections, per loop over all targets
-  io::Duration connect_timeout = std::chrono::seconds(5);    // per address, with the TLS handshake
-  io::Duration answer_timeout = std::chrono::seconds(60);    // from the request's last byte to the answer's head
-  io::Duration transfer_timeout = std::chrono::seconds(60);  // without a byte of a body moving
-  io::Duration idle_timeout = std::chrono::seconds(60);      // of a kept connection
+  std::size_t max_idle_per_target = 8;                       // Idle connections per loop and target.
+  std::size_t max_idle = 64;                                 // Idle connections per loop, across all targets.
+  io::Duration connect_timeout = std::chrono::seconds(5);    // Per address, including the TLS handshake.
+  io::Duration response_timeout = std::chrono::seconds(60);  // From the last request byte to the response head.
+  io::Duration transfer_timeout = std::chrono::seconds(60);  // Maximum time without progress on a body.
+  io::Duration idle_timeout = std::chrono::seconds(60);      // How long a connection stays in the pool.
 };
 
 struct ClientOptions {
-  std::optional<ClientTls> tls;  // absent: plain TCP
+  std::optional<ClientTls> tls;  // If absent, the client uses plain TCP.
   ClientLimits limits;
-  io::Traffic* traffic = nullptr;  // counts the bodies' bytes; outlives the client. Null: nobody counts
+  io::Traffic* traffic = nullptr;  // Optional counter of body bytes. Must outlive the client.
 };
 
 struct ClientRequest {
   Method method = Method::get;
   std::string target = "/";
-  Headers headers;  // without Host, Content-Length, Transfer-Encoding, Connection, Expect
+  Headers headers;  // Must not contain Host, Content-Length, Transfer-Encoding, Connection or Expect.
   std::shared_ptr<io::ByteSource> body;
-  std::optional<std::uint64_t> length;  // of the body; absent: sent chunked
-  // The body is sent only after the server asked for it ("100 Continue"), so that a refusal costs no transfer.
+  std::optional<std::uint64_t> length;  // Length of the body. If absent, the body is sent chunked.
+  // Sends the body only after "100 Continue", so that a rejected request transfers no data.
   bool expect_continue = false;
   bool idempotent = false;
-  // TLS: the name or IP that the server's certificate must be for; empty: the host of the address.
+  // The host name or IP address that the server's certificate must match. Defaults to the host of the address.
   std::string identity;
-  // TLS to a server of which only its authority's fingerprint is known (see TlsContext::pinned_client); the connection
-  // is not kept. Empty: as the options say.
+  // If set, the client uses TLS and trusts only the CA with this fingerprint (see TlsContext::pinned_client). The
+  // connection is not pooled.
   std::string pinned_ca;
 };
 
@@ -59,7 +61,8 @@ struct ClientResponse {
   int status = 0;
   Headers headers;
   std::optional<std::uint64_t> content_length;
-  // Never null. Errors: disconnected, timeout, cancelled, invalid (framing). Read to its end the connection is kept.
+  // Never null. Reads fail with disconnected, timeout, cancelled, or invalid for bad framing. Reading to the end
+  // returns the connection to the pool.
   std::shared_ptr<io::ByteSource> body;
 };
 
@@ -67,23 +70,25 @@ class ClientLoop;
 
 class Client {
  public:
-  // `loops` outlives it. Reads the TLS files; blocks.
+  // Creates a client. Blocks while it reads the TLS files. `loops` must outlive the client.
   static Result<std::unique_ptr<Client>> make(io::asio::EventLoops& loops, ClientOptions options);
-  // Closes the kept connections; no send() is under way. Not on one of the loops, which still run or have all ended.
+  // Closes pooled connections. REQUIRES: no send() is in progress, the caller is not on one of the loops, and the loops
+  // are either all running or all stopped.
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  // `address`: "host:port", an IPv6 address in brackets.
+  // Sends `request` to `address`, which is "host:port" with an IPv6 host in brackets. Returns once the response head
+  // has arrived.
   io::Task<Result<ClientResponse>> send(std::string address, ClientRequest request);
 
-  // Reads the TLS files again for connections to come, and keeps none of the present ones; on an error all stays.
-  // Any thread; blocks.
+  // Reloads the TLS files. Existing connections are not reused afterwards. On failure nothing changes. Blocks, and may
+  // be called from any thread.
   Result<void> reload_tls();
 
   struct Counters {
-    std::uint64_t connected = 0;  // connections made
-    std::uint64_t reused = 0;     // requests that went over a kept one
+    std::uint64_t connected = 0;  // Connections established.
+    std::uint64_t reused = 0;     // Requests sent on a pooled connection.
   };
   Counters counters() const;
 

@@ -5,11 +5,11 @@
 namespace hansa::http {
 namespace {
 
-Limits pulse_limits(const ClientLimits& limits) {
+Limits transport_limits(const ClientLimits& limits) {
   Limits all;
   all.header_bytes = limits.header_bytes;
   all.header_fields = limits.header_fields;
-  all.header_timeout = std::min(limits.connect_timeout, limits.answer_timeout);
+  all.header_timeout = std::min(limits.connect_timeout, limits.response_timeout);
   all.idle_timeout = limits.idle_timeout;
   all.transfer_timeout = limits.transfer_timeout;
   return all;
@@ -17,7 +17,7 @@ Limits pulse_limits(const ClientLimits& limits) {
 
 }  // namespace
 
-ClientShared::ClientShared(ClientOptions o) : options(std::move(o)), limits(pulse_limits(options.limits)) {}
+ClientShared::ClientShared(ClientOptions o) : options(std::move(o)), limits(transport_limits(options.limits)) {}
 
 std::shared_ptr<TlsContext> ClientShared::current_tls() {
   const MutexLock lock(tls_lock);
@@ -28,14 +28,14 @@ ClientConnection::ClientConnection(std::shared_ptr<ClientLoop> l, int descriptor
     : loop(std::move(l)), channel(*loop, descriptor) {}
 
 ConnectionPtr ClientLoop::take(const std::string& target) {
-  for (auto it = kept_.begin(); it != kept_.end();) {
+  for (auto it = idle_.begin(); it != idle_.end();) {
     if ((*it)->target != target) {
       ++it;
       continue;
     }
     ConnectionPtr connection = std::move(*it);
-    it = kept_.erase(it);
-    // Bytes that nobody asked for, or the end: the server has given it up.
+    it = idle_.erase(it);
+    // Unexpected data or EOF means that the server has abandoned the connection.
     const Step step = connection->channel.fill();
     if (!step.would_block() || connection->generation != shared->generation.load()) continue;
     connection->channel.release();
@@ -45,31 +45,31 @@ ConnectionPtr ClientLoop::take(const std::string& target) {
 }
 
 void ClientLoop::keep(ConnectionPtr connection) {
-  const ClientLimits& most = shared->options.limits;
+  const ClientLimits& client_limits = shared->options.limits;
   const bool fresh = connection->generation == shared->generation.load();
   if (closed_ || !fresh || connection->target.empty() || !connection->channel.input().empty()) return;
   const auto same =
-      std::ranges::count_if(kept_, [&](const auto& other) { return other->target == connection->target; });
-  if (std::cmp_greater_equal(same, most.kept_per_target)) return;
+      std::ranges::count_if(idle_, [&](const auto& other) { return other->target == connection->target; });
+  if (std::cmp_greater_equal(same, client_limits.max_idle_per_target)) return;
   connection->channel.release();
   connection->used = true;
-  connection->idle_until = deadline(most.idle_timeout);
-  kept_.push_front(std::move(connection));
-  if (kept_.size() > most.kept) kept_.pop_back();
+  connection->idle_until = idle_timer.deadline(client_limits.idle_timeout);
+  idle_.push_front(std::move(connection));
+  if (idle_.size() > client_limits.max_idle) idle_.pop_back();
 }
 
-void ClientLoop::swept() {
+void ClientLoop::close_expired() {
   std::list<ConnectionPtr> expired;
-  for (auto it = kept_.begin(); it != kept_.end();) {
+  for (auto it = idle_.begin(); it != idle_.end();) {
     const auto next = std::next(it);
-    if ((*it)->idle_until < now()) expired.splice(expired.end(), kept_, it);
+    if ((*it)->idle_until < idle_timer.now()) expired.splice(expired.end(), idle_, it);
     it = next;
   }
 }
 
 void ClientLoop::close() {
   closed_ = true;
-  kept_.clear();
+  idle_.clear();
 }
 
 }  // namespace hansa::http

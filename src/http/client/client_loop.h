@@ -1,57 +1,57 @@
-// The client's connections on one loop: those under way and those kept. Thread rule: the loop's thread only.
+// The client's per-loop state, including the pool of idle connections. Use it only on the loop's thread.
 #pragma once
 
 #include <atomic>
 #include <list>
 #include <map>
 
-#include "http/transport/channel.h"
-#include "http/client/client.h"
 #include "base/mutex.h"
+#include "http/client/client.h"
+#include "http/transport/channel.h"
 
 namespace hansa::http {
 
-// What all loops of a client share. Thread-safe.
+// State that all loops of a client share. Thread-safe.
 struct ClientShared {
   explicit ClientShared(ClientOptions o);
   const ClientOptions options;
-  Limits limits;  // for Pulse
+  Limits limits;  // The client's limits in the form that LoopContext takes.
   std::atomic<std::uint64_t> connected = 0;
   std::atomic<std::uint64_t> reused = 0;
-  std::atomic<std::uint64_t> generation = 0;  // of the TLS files; older connections are not kept
+  std::atomic<std::uint64_t> generation = 0;  // Incremented by each TLS reload. Older connections are not reused.
   Mutex tls_lock;
-  std::shared_ptr<TlsContext> tls;  // under tls_lock
+  std::shared_ptr<TlsContext> tls HANSA_GUARDED_BY(tls_lock);
 
   std::shared_ptr<TlsContext> current_tls();
 };
 
-// A connection, which keeps its loop alive.
+// A connection. It keeps its ClientLoop alive.
 struct ClientConnection {
   ClientConnection(std::shared_ptr<ClientLoop> l, int descriptor);
   const std::shared_ptr<ClientLoop> loop;
   Channel channel;
-  std::string target;  // under which it is kept; empty: it is not
+  std::string target;  // The key in the pool. If empty, the connection is never pooled.
   std::uint64_t generation = 0;
   Tick idle_until = 0;
-  bool used = false;  // for a request before this one
+  bool used = false;  // True if it has carried an earlier request.
 };
 using ConnectionPtr = std::unique_ptr<ClientConnection>;
 
-class ClientLoop final : public Pulse {
+class ClientLoop final : public LoopContext {
  public:
   ClientLoop(std::shared_ptr<ClientShared> s, io::asio::Loop& l, io::Executor& e)
-      : Pulse(l, e, s->limits, s->options.traffic), shared(std::move(s)) {}
+      : LoopContext(l, e, s->limits, s->options.traffic, [this] { close_expired(); }), shared(std::move(s)) {}
   const std::shared_ptr<ClientShared> shared;
 
-  // A kept connection that still looks open, the one used last; or null.
+  // Returns the most recently used idle connection to `target` that still appears open, or null.
   ConnectionPtr take(const std::string& target);
-  // Keeps it or closes it. REQUIRES: it is in step.
+  // Adds the connection to the pool, or closes it if it cannot be pooled. REQUIRES: its last response was fully read.
   void keep(ConnectionPtr connection);
-  void close();  // what is kept, and from now on nothing is
+  void close();  // Closes all idle connections and disables pooling.
 
  private:
-  void swept() override;
-  std::list<ConnectionPtr> kept_;  // the one used last in front
+  void close_expired();
+  std::list<ConnectionPtr> idle_;  // Most recently used first.
   bool closed_ = false;
 };
 
@@ -59,10 +59,10 @@ struct ClientTarget {
   std::string host;
   std::string port;
 };
-// "host:port"; nullopt: that is no address.
+// Parses "host:port". Returns nullopt if it is malformed.
 std::optional<ClientTarget> parse_target(std::string_view address);
 
-// A new connection, with TLS if `tls` is set. Errors: unavailable, cancelled.
+// Opens a connection, with TLS if `tls` is set. Fails with unavailable or cancelled.
 io::Task<Result<ConnectionPtr>> connect(std::shared_ptr<ClientLoop> loop, std::string address,
                                         std::shared_ptr<TlsContext> tls, std::string identity);
 

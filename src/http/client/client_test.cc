@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "http/testing/socket_client.h"
 #include "http/testing/certificates.h"
+#include "http/testing/socket_client.h"
 #include "io/wait.h"
 
 namespace hansa::http::test {
@@ -21,7 +21,7 @@ class Pattern final : public io::ByteSource {
  public:
   explicit Pattern(std::uint64_t size, bool fails = false) : size_(size), fails_(fails) {}
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    if (fails_ && at_ > size_ / 2) co_return make_error(ErrorCode::corrupt, "the source is rotten");
+    if (fails_ && at_ > size_ / 2) co_return make_error(ErrorCode::corrupt, "the source is corrupt");
     const std::size_t bytes = std::min<std::uint64_t>(out.size(), size_ - at_);
     for (std::size_t i = 0; i < bytes; ++i) out[i] = byte_at(at_ + i);
     at_ += bytes;
@@ -34,7 +34,7 @@ class Pattern final : public io::ByteSource {
   std::uint64_t at_ = 0;
 };
 
-// The number of bytes if all are the pattern's.
+// Reads `source` to the end and returns its size. Fails if a byte differs from the pattern.
 io::Task<Result<std::uint64_t>> check_pattern(io::ByteSource* source) {
   std::vector<std::byte> buffer(100'000);
   std::uint64_t at = 0;
@@ -42,13 +42,13 @@ io::Task<Result<std::uint64_t>> check_pattern(io::ByteSource* source) {
     HANSA_CO_TRY(const std::size_t bytes, co_await source->read(buffer));
     if (bytes == 0) co_return at;
     for (std::size_t i = 0; i < bytes; ++i) {
-      if (buffer[i] != byte_at(at + i)) co_return make_error(ErrorCode::corrupt, "another byte");
+      if (buffer[i] != byte_at(at + i)) co_return make_error(ErrorCode::corrupt, "unexpected byte");
     }
     at += bytes;
   }
 }
 
-// GET /<size>: the pattern, chunked with "?chunked"; PUT: says how much of it came; /never: no answer.
+// GET /<size> returns the pattern, chunked with "?chunked". PUT returns the size received. /never does not respond.
 io::Task<Response> serve(Request& request) {
   Response response;
   if (request.target == "/never") {
@@ -74,10 +74,10 @@ io::Task<Response> serve(Request& request) {
 }
 
 struct Outcome {
-  ErrorCode error = ErrorCode::internal;  // with status 0
+  ErrorCode error = ErrorCode::internal;  // Set if the request or the body failed.
   int status = 0;
-  std::string text;         // of PUT
-  std::uint64_t bytes = 0;  // of GET
+  std::string text;         // The response to a PUT.
+  std::uint64_t bytes = 0;  // The body size of a GET.
 };
 
 io::Task<void> exchange(http::Client* client, std::string address, ClientRequest request, io::Duration limit,
@@ -136,7 +136,7 @@ class ClientTest : public testing::Test {
   }
 
   io::asio::EventLoops loops{1};
-  Running running;
+  TestServer running;
   std::unique_ptr<http::Client> client;
 };
 
@@ -148,33 +148,33 @@ TEST_F(ClientTest, BodiesOfAllSizesArriveWholeInBothDirections) {
     EXPECT_EQ(run(put(size, true)).text, std::to_string(size));
     EXPECT_EQ(run(put(size, true, true)).text, std::to_string(size));
   }
-  EXPECT_EQ(client->counters().connected, 1U) << "one connection serves them all";
+  EXPECT_EQ(client->counters().connected, 1U) << "all requests should share one connection";
 }
 
-TEST_F(ClientTest, AnAnswerThatEndsTooEarlyIsAnError) {
+TEST_F(ClientTest, TruncatedResponseIsAnError) {
   const Outcome outcome = run(get("/100000?short"));
   EXPECT_EQ(outcome.status, 200);
   EXPECT_EQ(outcome.error, ErrorCode::disconnected);
 }
 
-TEST_F(ClientTest, ARefusalIsHeardBeforeTheBodyIsSent) {
+TEST_F(ClientTest, RejectionArrivesBeforeBodyIsSent) {
   ClientRequest request = put(many, true, true);
   request.target = "/refuse";
   EXPECT_EQ(run(std::move(request)).status, 403);
 }
 
-TEST_F(ClientTest, AFailingSourceIsTheCallersError) {
+TEST_F(ClientTest, BodySourceErrorIsReturned) {
   ClientRequest request = put(0, true);
   request.body = std::make_shared<Pattern>(many, true);
   EXPECT_EQ(run(std::move(request)).error, ErrorCode::corrupt);
 }
 
-TEST_F(ClientTest, NobodyThereIsUnavailableAndSilenceIsAmbiguous) {
+TEST_F(ClientTest, ConnectFailureIsUnavailableAndResponseTimeoutIsAmbiguous) {
   EXPECT_EQ(run(get("/1"), 30s, "127.0.0.1:1").error, ErrorCode::unavailable);
   EXPECT_EQ(run(get("/1"), 30s, "no address").error, ErrorCode::unavailable);
   EXPECT_EQ(run(get("/never"), 50ms).error, ErrorCode::timeout) << "the caller's own deadline";
   ClientOptions options;
-  options.limits.answer_timeout = 50ms;
+  options.limits.response_timeout = 50ms;
   client = make(options);
   EXPECT_EQ(run(get("/never")).error, ErrorCode::ambiguous);
 }
@@ -186,17 +186,17 @@ TEST_F(ClientTest, LinesCannotBeSmuggledIntoARequest) {
   EXPECT_EQ(run(get("/1 HTTP/1.1\r\n")).error, ErrorCode::invalid);
 }
 
-class ImpatientServer : public ClientTest {
+class ShortIdleTimeoutTest : public ClientTest {
  protected:
   static Limits limits() {
     Limits limits;
     limits.idle_timeout = 20ms;
     return limits;
   }
-  ImpatientServer() : ClientTest(limits()) {}
+  ShortIdleTimeoutTest() : ClientTest(limits()) {}
 };
 
-TEST_F(ImpatientServer, AConnectionThatItClosedIsReplacedUnseen) {
+TEST_F(ShortIdleTimeoutTest, ClosedIdleConnectionIsReplacedTransparently) {
   for (int i = 0; i < 3; ++i) {
     EXPECT_EQ(run(get("/10")).bytes, 10U);
     while (running.server().counters().connections > 0) {
@@ -208,7 +208,7 @@ TEST_F(ImpatientServer, AConnectionThatItClosedIsReplacedUnseen) {
 TEST(ClientTls, TheServerIsVerified) {
   const TlsDirectory setup;
   Identity("other.example").write(setup.directory / "alice.pem", setup.directory / "alice.key");
-  Running running(serve, {}, setup.files);
+  TestServer running(serve, {}, setup.files);
   const std::string address = "127.0.0.1:" + std::to_string(running.port());
   io::asio::EventLoops loops{1};
   const auto ask = [&](const std::string& ca, const std::string& identity) {
@@ -225,18 +225,18 @@ TEST(ClientTls, TheServerIsVerified) {
   };
   const Outcome good = ask("cert.pem", "first.example");
   EXPECT_EQ(good.bytes, 70'000U) << good.text;
-  const Outcome bad_authority = ask("alice.pem", "first.example");
-  EXPECT_EQ(bad_authority.error, ErrorCode::unavailable);
-  EXPECT_NE(bad_authority.text.find("certificate"), std::string::npos) << bad_authority.text;
+  const Outcome bad_ca = ask("alice.pem", "first.example");
+  EXPECT_EQ(bad_ca.error, ErrorCode::unavailable);
+  EXPECT_NE(bad_ca.text.find("certificate"), std::string::npos) << bad_ca.text;
   const Outcome bad_name = ask("cert.pem", "second.example");
   EXPECT_EQ(bad_name.status, 0);
   EXPECT_NE(bad_name.text.find("second.example"), std::string::npos) << bad_name.text;
   EXPECT_EQ(ask("cert.pem", "").status, 0) << "the address is not in the certificate";
 }
 
-TEST(ClientTls, AFingerprintIsEnoughToKnowTheAuthority) {
+TEST(ClientTls, PinnedCaFingerprintVerifiesServer) {
   const TlsDirectory setup;
-  Running running(serve, {}, setup.files);
+  TestServer running(serve, {}, setup.files);
   const std::string address = "127.0.0.1:" + std::to_string(running.port());
   io::asio::EventLoops loops{1};
   auto client = http::Client::make(loops, {});

@@ -1,4 +1,4 @@
-// The client's side of tls.h.
+// The client side of tls.h.
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
@@ -21,7 +21,7 @@ std::string fingerprint(const X509* certificate) {
   return {reinterpret_cast<const char*>(hash.data()), length};
 }
 
-// Verifies with the one authority of the sent chain that has the expected fingerprint, and with no other.
+// Verifies the chain, trusting only the certificate in it that has the expected fingerprint.
 int verify_pinned(X509_STORE_CTX* chain, void* expected) {
   const auto& wanted = *static_cast<const std::string*>(expected);
   STACK_OF(X509)* sent = X509_STORE_CTX_get0_untrusted(chain);
@@ -66,13 +66,13 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load_client(const ClientTls& fil
 Result<std::shared_ptr<TlsContext>> TlsContext::pinned_client(const std::string& ca_sha256) {
   HANSA_TRY(auto context, make_client());
   if (ca_sha256.size() != 2 * sha256_bytes) {
-    return make_error(ErrorCode::invalid, Subject::config, "the fingerprint of an authority has 64 hexadecimal digits");
+    return make_error(ErrorCode::invalid, Subject::config, "a CA fingerprint must have 64 hexadecimal digits");
   }
   for (std::size_t i = 0; i < ca_sha256.size(); i += 2) {
     const int high = hex_value(ca_sha256[i]);
     const int low = hex_value(ca_sha256[i + 1]);
     if (high < 0 || low < 0) {
-      return make_error(ErrorCode::invalid, Subject::config, "the fingerprint of an authority is not hexadecimal");
+      return make_error(ErrorCode::invalid, Subject::config, "the CA fingerprint is not hexadecimal");
     }
     context->pinned_ += static_cast<char>(high * 16 + low);
   }

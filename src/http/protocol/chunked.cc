@@ -8,10 +8,10 @@
 namespace hansa::http {
 namespace {
 
-constexpr std::uint64_t free_line_bytes = 16;  // of each size line
-constexpr std::size_t max_size_digits = 15;    // 2^60 - 1 at most: sums never overflow
+constexpr std::uint64_t free_line_bytes = 16;  // Bytes per size line that do not count as overhead.
+constexpr std::size_t max_size_digits = 15;    // Limits sizes to 2^60 - 1, so that sums cannot overflow.
 
-Error broken(std::string what) {
+Error malformed_chunk(std::string what) {
   return make_error(ErrorCode::invalid, Subject::request, "the chunked body is malformed: " + std::move(what));
 }
 
@@ -21,7 +21,7 @@ bool is_control(char c) {
 
 }  // namespace
 
-void ChunkDecoder::took(std::uint64_t bytes) {
+void ChunkDecoder::consume_data(std::uint64_t bytes) {
   HANSA_ASSERT(bytes <= data_left_, "more data was taken than the chunk holds");
   data_left_ -= bytes;
   if (data_left_ == 0) state_ = State::data_cr;
@@ -39,11 +39,11 @@ Result<std::size_t> ChunkDecoder::take_framing(std::string_view in) {
 Result<void> ChunkDecoder::take_size(char c) {
   const int digit = hex_value(c);
   if (digit >= 0) {
-    if (++digits_ > max_size_digits) return broken("a chunk size has too many digits");
+    if (++digits_ > max_size_digits) return malformed_chunk("a chunk size has too many digits");
     size_ = size_ * 16 + static_cast<std::uint64_t>(digit);
     return {};
   }
-  if (digits_ == 0) return broken("a chunk size must begin with a hexadecimal digit");
+  if (digits_ == 0) return malformed_chunk("a chunk size must begin with a hexadecimal digit");
   if (c == '\r') {
     state_ = State::size_lf;
   } else if (c == ';') {
@@ -51,7 +51,7 @@ Result<void> ChunkDecoder::take_size(char c) {
   } else if (c == ' ' || c == '\t') {
     state_ = State::before_extension;
   } else {
-    return broken("a chunk size holds something that is not a hexadecimal digit");
+    return malformed_chunk("a chunk size contains a character that is not a hexadecimal digit");
   }
   return {};
 }
@@ -60,7 +60,7 @@ Result<void> ChunkDecoder::end_size_line() {
   const std::uint64_t free = free_line_bytes + 2 * size_;
   overhead_ += line_bytes_;
   overhead_ -= std::min(overhead_, free);
-  if (overhead_ > max_chunk_overhead) return broken("its chunk sizes and extensions outweigh its data");
+  if (overhead_ > max_chunk_overhead) return malformed_chunk("its chunk sizes and extensions outweigh its data");
   data_left_ = size_;
   state_ = size_ == 0 ? State::trailer : State::data;
   size_ = 0;
@@ -72,53 +72,53 @@ Result<void> ChunkDecoder::end_size_line() {
 Result<void> ChunkDecoder::take(char c) {
   switch (state_) {
     case State::size:
-      if (++line_bytes_ > max_chunk_line) return broken("a chunk size line is too long");
+      if (++line_bytes_ > max_chunk_line) return malformed_chunk("a chunk size line is too long");
       return take_size(c);
-    // Space is for extensions alone: what else stands there is a size to some and none to others.
+    // Whitespace is allowed only before an extension. Parsers disagree on the size if anything else follows.
     case State::before_extension:
-      if (++line_bytes_ > max_chunk_line) return broken("a chunk size line is too long");
+      if (++line_bytes_ > max_chunk_line) return malformed_chunk("a chunk size line is too long");
       if (c == ';') {
         state_ = State::extension;
       } else if (c != ' ' && c != '\t') {
-        return broken("a space after a chunk size that no extension follows");
+        return malformed_chunk("a space after a chunk size that no extension follows");
       }
       return {};
     case State::extension:
-      if (++line_bytes_ > max_chunk_line) return broken("a chunk extension is too long");
+      if (++line_bytes_ > max_chunk_line) return malformed_chunk("a chunk extension is too long");
       if (c == '\r') {
         state_ = State::size_lf;
       } else if (is_control(c)) {
-        return broken("a control character in a chunk extension");
+        return malformed_chunk("a control character in a chunk extension");
       }
       return {};
     case State::size_lf:
-      if (c != '\n') return broken("a chunk size line must end in CR LF");
+      if (c != '\n') return malformed_chunk("a chunk size line must end in CR LF");
       return end_size_line();
     case State::data_cr:
-      if (c != '\r') return broken("chunk data is longer than its size says");
+      if (c != '\r') return malformed_chunk("chunk data is longer than its declared size");
       state_ = State::data_lf;
       return {};
     case State::data_lf:
-      if (c != '\n') return broken("chunk data must end in CR LF");
+      if (c != '\n') return malformed_chunk("chunk data must end in CR LF");
       state_ = State::size;
       return {};
     case State::trailer:
     case State::trailer_in:
-      if (++line_bytes_ > max_trailer_bytes) return broken("the trailer fields are too large");
+      if (++line_bytes_ > max_trailer_bytes) return malformed_chunk("the trailer fields are too large");
       if (c == '\r') {
         state_ = state_ == State::trailer ? State::last_lf : State::trailer_lf;
       } else if (is_control(c)) {
-        return broken("a control character in a trailer field");
+        return malformed_chunk("a control character in a trailer field");
       } else {
         state_ = State::trailer_in;
       }
       return {};
     case State::trailer_lf:
-      if (c != '\n') return broken("a trailer field must end in CR LF");
+      if (c != '\n') return malformed_chunk("a trailer field must end in CR LF");
       state_ = State::trailer;
       return {};
     case State::last_lf:
-      if (c != '\n') return broken("the body must end in CR LF");
+      if (c != '\n') return malformed_chunk("the body must end in CR LF");
       state_ = State::finished;
       return {};
     case State::data:

@@ -1,12 +1,13 @@
-// ChunkDecoder: the framing of a chunked body (RFC 9112, 7.1), without I/O. The chunk data itself never passes through
-// it: the caller moves that many bytes from the socket to where they belong.
+// Decodes the framing of a chunked body (RFC 9112, 7.1) without performing I/O. Chunk data does not pass through the
+// decoder. The caller moves it directly from the socket to its destination:
 //
 //   while (!decoder.finished()) {
-//     if (decoder.data_left() == 0) consumed = decoder.take_framing(buffered);   // size lines, CRLFs, trailers
-//     else { n = bytes moved, at most data_left(); decoder.took(n); }
+//     if (decoder.data_left() == 0) consumed = decoder.take_framing(buffered);  // Size lines, CRLFs, trailers.
+//     else decoder.consume_data(n);  // After moving n <= data_left() bytes.
 //   }
 //
-// Strict: every line ends in CRLF, sizes are plain hexadecimal; extensions and trailers are bounded and thrown away.
+// The decoder is strict. Every line must end in CRLF, and sizes must be plain hexadecimal. Extensions and trailers are
+// limited in size and discarded.
 #pragma once
 
 #include <cstdint>
@@ -16,34 +17,35 @@
 
 namespace hansa::http {
 
-inline constexpr std::size_t max_chunk_line = 1024;         // size and extensions
-inline constexpr std::size_t max_trailer_bytes = 8 * 1024;  // all trailer fields together
-// Of a whole body: what its size lines take beyond a few bytes each and twice the data. The limits of a body count its
-// data, and one byte of that may come with a kilobyte of extensions.
+inline constexpr std::size_t max_chunk_line = 1024;         // Bytes of a size line, including extensions.
+inline constexpr std::size_t max_trailer_bytes = 8 * 1024;  // Bytes of all trailer fields.
+// Limits the bytes that a body's size lines may use beyond a few bytes each plus twice the data. Body limits count only
+// data, so without this each data byte could carry a kilobyte of extensions.
 inline constexpr std::uint64_t max_chunk_overhead = 16 * 1024;
 
 class ChunkDecoder {
  public:
-  // Consumes framing bytes at the front of `in` and returns how many: all of them, or fewer once chunk data or the next
-  // message follows. REQUIRES: data_left() == 0 and !finished(). ErrorCode::invalid: the format is broken.
+  // Consumes framing bytes from the front of `in`, stopping at chunk data or the end of the body, and returns their
+  // count. Fails with ErrorCode::invalid on malformed framing. REQUIRES: data_left() == 0 and !finished().
   Result<std::size_t> take_framing(std::string_view in);
   std::uint64_t data_left() const { return data_left_; }
-  void took(std::uint64_t bytes);
+  // Records that the caller has moved `bytes` of chunk data.
+  void consume_data(std::uint64_t bytes);
   bool finished() const { return state_ == State::finished; }
 
  private:
   enum class State : std::uint8_t {
-    size,  // hexadecimal digits
+    size,  // In the hexadecimal size.
     before_extension,
-    extension,  // up to CR
-    size_lf,    // the LF of the size line
-    data,       // data_left_ bytes
-    data_cr,    // the CRLF after them
+    extension,  // In an extension, which ends at CR.
+    size_lf,    // Expecting the LF of the size line.
+    data,       // Expecting data_left_ bytes of data.
+    data_cr,    // Expecting the CRLF after the data.
     data_lf,
-    trailer,     // at the beginning of a trailer line
-    trailer_in,  // inside of one
+    trailer,     // At the start of a trailer line.
+    trailer_in,  // Inside a trailer line.
     trailer_lf,
-    last_lf,  // the LF of the empty line that ends it all
+    last_lf,  // Expecting the LF of the final empty line.
     finished,
   };
   Result<void> take(char c);

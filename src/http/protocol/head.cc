@@ -14,10 +14,6 @@ namespace beast = boost::beast;
 
 using Verdict = std::expected<void, Refusal>;
 
-std::unexpected<Refusal> refuse(int status, std::string message) {
-  return std::unexpected(Refusal{status, std::move(message)});
-}
-
 Method method_of(beast::http::verb verb) {
   switch (verb) {
     case beast::http::verb::get: return Method::get;
@@ -31,7 +27,7 @@ Method method_of(beast::http::verb verb) {
   }
 }
 
-// Beast's grammar, writing straight into our Request.
+// A Beast parser that writes directly into a Request.
 class Grammar final : public beast::http::basic_parser<true> {
  public:
   explicit Grammar(Request& request) : request_(request) {}
@@ -61,7 +57,7 @@ class Grammar final : public beast::http::basic_parser<true> {
   Request& request_;
 };
 
-// "GET / HTTP/2.0" is another version; "GET /a b HTTP/1.1" and "GET / FOO" are nothing.
+// Distinguishes an unsupported version ("GET / HTTP/2.0") from a malformed line ("GET /a b HTTP/1.1", "GET / FOO").
 bool asks_for_other_version(std::string_view text) {
   const std::string_view line = text.substr(0, text.find("\r\n"));
   const std::size_t space = line.rfind(' ');
@@ -71,12 +67,12 @@ bool asks_for_other_version(std::string_view text) {
 Verdict check_grammar(const beast::error_code& error, std::string_view text) {
   using beast::http::error;
   if (error == error::bad_version && asks_for_other_version(text))
-    return refuse(505, "this server speaks HTTP/1.1 and HTTP/1.0");
+    return refuse(505, "this server supports only HTTP/1.1 and HTTP/1.0");
   if (error == error::bad_content_length || error == error::multiple_content_length) {
     return refuse(400, "the Content-Length header field is malformed or repeated");
   }
   if (error == error::bad_transfer_encoding) {
-    return refuse(400, "Transfer-Encoding is repeated or stands beside Content-Length");
+    return refuse(400, "Transfer-Encoding is repeated or combined with Content-Length");
   }
   return refuse(400, "the request header is malformed (" + error.message() + ")");
 }
@@ -99,7 +95,7 @@ Verdict check_host(const Request& request, bool http10) {
   return {};
 }
 
-// Takes "http://authority" off an absolute URL; the authority wins over the Host field (RFC 9112, 3.2.2).
+// Strips the scheme and host from an absolute URL. That host overrides the Host field (RFC 9112, 3.2.2).
 Verdict take_authority(std::string_view& target, Request& request) {
   for (const std::string_view scheme : {"http://", "https://"}) {
     if (target.size() < scheme.size() || !same_name(target.substr(0, scheme.size()), scheme)) continue;
@@ -126,7 +122,7 @@ Verdict read_target(std::string_view target, Request& request) {
   request.target = target.starts_with('/') ? std::string(target) : "/" + std::string(target);
   const bool printable =
       std::ranges::all_of(request.target, [](char c) { return static_cast<unsigned char>(c) < 0x80 && c != '#'; });
-  if (!printable) return refuse(400, "the URL holds a character that must be percent-encoded");
+  if (!printable) return refuse(400, "the URL contains a character that must be percent-encoded");
   auto segments = split_path(request.path());
   if (!segments) return refuse(400, segments.error().message);
   request.segments = std::move(*segments);
@@ -138,7 +134,7 @@ Verdict read_target(std::string_view target, Request& request) {
   return {};
 }
 
-Verdict read_wishes(const Request& request, Head& head) {
+Verdict read_connection_options(const Request& request, Head& head) {
   head.keep_alive = wants_keep_alive(request.headers, head.http10);
   const auto expect = request.headers.get("Expect");
   if (!expect || head.http10) return {};
@@ -153,7 +149,7 @@ std::expected<Head, Refusal> parse_head(std::string_view text, Request& request)
   if (const auto verdict = check_head_lines(text); !verdict) return std::unexpected(verdict.error());
   Grammar grammar(request);
   grammar.body_limit(boost::none);
-  grammar.header_limit(UINT32_MAX);  // HeadScanner has seen to it
+  grammar.header_limit(UINT32_MAX);  // HeadScanner has already enforced the limit.
   beast::error_code error;
   grammar.put(boost::asio::const_buffer(text.data(), text.size()), error);
   if (error) return std::unexpected(check_grammar(error, text).error());
@@ -165,7 +161,7 @@ std::expected<Head, Refusal> parse_head(std::string_view text, Request& request)
   request.content_length = framing->length;
   request.chunked = framing->chunked;
   if (const auto verdict = read_target(grammar.target, request); !verdict) return std::unexpected(verdict.error());
-  if (const auto verdict = read_wishes(request, head); !verdict) return std::unexpected(verdict.error());
+  if (const auto verdict = read_connection_options(request, head); !verdict) return std::unexpected(verdict.error());
   return head;
 }
 

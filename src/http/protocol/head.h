@@ -1,12 +1,12 @@
-// The head of a request: request line and fields. Pure: text in, Request or refusal out. The grammar is Boost.Beast's;
-// around it stand the stricter rules that keep two servers on one connection from seeing different requests
-// (request smuggling, RFC 9112 section 11.2):
+// Parses a request head (request line and header fields) without performing I/O. Boost.Beast provides the grammar.
+// These stricter rules prevent request smuggling, in which a proxy and this server disagree on where a request ends
+// (RFC 9112, 11.2):
 //
-//   * every line ends in CR LF; no bare CR, bare LF, NUL or other control character anywhere
-//   * no folded lines, no space before the colon, no field without a name
-//   * Content-Length at most once and digits only; never together with Transfer-Encoding
-//   * Transfer-Encoding at most once, exactly "chunked", and not in HTTP/1.0
-//   * exactly one Host in HTTP/1.1; the authority of an absolute URL replaces it
+// - Every line ends in CRLF. Bare CR, bare LF, NUL and other control characters are rejected.
+// - Folded lines, whitespace before the colon and fields without a name are rejected.
+// - Content-Length occurs at most once, contains only digits, and is not combined with Transfer-Encoding.
+// - Transfer-Encoding occurs at most once, is exactly "chunked", and is not allowed in HTTP/1.0.
+// - HTTP/1.1 requires exactly one Host field. The host of an absolute URL overrides it.
 #pragma once
 
 #include <expected>
@@ -17,9 +17,9 @@
 
 namespace hansa::http {
 
-inline constexpr std::size_t max_target = 16 * 1024;  // bytes of the request target; longer: 414
+inline constexpr std::size_t max_target = 16 * 1024;  // Bytes of the request target. Longer ones get status 414.
 
-// Why a request cannot be handed to a handler. The connection closes after the answer.
+// The error response to a request that does not reach a handler. The connection is closed after it.
 struct Refusal {
   int status = 400;
   std::string message;
@@ -30,12 +30,12 @@ struct HeadLimits {
   std::size_t fields = 128;
 };
 
-// Finds the end of the head in bytes that arrive piece by piece; looks at each byte once.
+// Finds the end of a head that arrives incrementally, examining each byte once.
 class HeadScanner {
  public:
   explicit HeadScanner(HeadLimits limits) : limits_(limits) {}
-  // `text`: everything since the beginning of the head. The length of the head with its empty line, or 0 while it is
-  // incomplete. Empty lines before a request line must be skipped by the caller.
+  // Returns the length of the head including its empty line, or 0 if it is incomplete. `text` is everything received
+  // since the start of the head. The caller must skip empty lines before the request line.
   std::expected<std::size_t, Refusal> scan(std::string_view text);
 
  private:
@@ -47,8 +47,8 @@ class HeadScanner {
 
 struct Head {
   bool http10 = false;
-  bool keep_alive = true;        // what the client wants
-  bool expect_continue = false;  // it waits for "100 Continue"
+  bool keep_alive = true;        // The client wants to reuse the connection.
+  bool expect_continue = false;  // The client waits for "100 Continue".
 };
 
 // Parses a complete head (as found by HeadScanner) into `request`: method, target, segments, query, headers,

@@ -3,15 +3,7 @@
 #include "http/protocol/text.h"
 
 namespace hansa::http {
-namespace {
 
-std::unexpected<Refusal> refuse(int status, std::string message) {
-  return std::unexpected(Refusal{status, std::move(message)});
-}
-
-}  // namespace
-
-// Rules that are easiest to see on the raw lines.
 std::expected<void, Refusal> check_head_lines(std::string_view text) {
   std::size_t at = text.find("\r\n") + 2;
   while (at + 2 < text.size()) {
@@ -39,7 +31,7 @@ std::expected<Framing, Refusal> read_framing(const Headers& headers, bool http10
   }
   if (lengths.size() > 1) return refuse(400, "the Content-Length header field is repeated");
   if (!lengths.empty()) {
-    // The top bit stays free, so that sums of two lengths cannot overflow.
+    // Limit the length to 63 bits, so that the sum of two lengths cannot overflow.
     const auto length = parse_decimal(lengths.front());
     if (!length || *length > INT64_MAX) return refuse(400, "the Content-Length header field is not a number of bytes");
     framing.length = *length;

@@ -9,7 +9,7 @@ std::expected<std::size_t, Refusal> HeadScanner::scan(std::string_view text) {
       continue;
     if (c == '\t') continue;
     if (c == '\r') {
-      if (scanned_ + 1 == text.size()) break;  // the LF has not arrived yet
+      if (scanned_ + 1 == text.size()) break;  // The LF has not arrived yet.
       if (text[scanned_ + 1] != '\n') {
         return std::unexpected(Refusal{400, "a carriage return inside of the header"});
       }
@@ -19,14 +19,14 @@ std::expected<std::size_t, Refusal> HeadScanner::scan(std::string_view text) {
     if (scanned_ == 0 || text[scanned_ - 1] != '\r') {
       return std::unexpected(Refusal{400, "a line of the header does not end in CR LF"});
     }
-    if (scanned_ - line_start_ == 1) {  // the empty line
+    if (scanned_ - line_start_ == 1) {  // The empty line ends the head.
       if (scanned_ >= limits_.bytes) break;
       return scanned_ + 1;
     }
     if (++lines_ > limits_.fields + 1) return std::unexpected(Refusal{431, "there are too many header fields"});
     line_start_ = scanned_ + 1;
   }
-  // Whoever is past the limit without an end will not be let in by more bytes.
+  // Reject an incomplete head as soon as it exceeds a limit.
   if (lines_ == 0 && text.size() > max_target + 64) return std::unexpected(Refusal{414, "the URL is too long"});
   if (text.size() >= limits_.bytes) return std::unexpected(Refusal{431, "the header is too large"});
   return 0;

@@ -8,7 +8,7 @@ namespace hansa::http {
 namespace {
 
 struct Parsed {
-  int status = 0;  // 0: accepted, -1: incomplete
+  int status = 0;  // 0 if accepted, -1 if incomplete.
   std::string message;
   Head head;
   Request request;
@@ -45,7 +45,7 @@ Parsed parse_fields(const std::string& fields) {
   return parse("POST / HTTP/1.1\r\nHost: x\r\n" + fields + "\r\n");
 }
 
-TEST(Head, IsReadTheSameHoweverTheBytesArrive) {
+TEST(Head, ParsingIsIndependentOfInputSplits) {
   const std::string text =
       "PUT /v2/a%2Fb/?digest=x%3Ay HTTP/1.1\r\nHost: r.example:5000\r\nContent-Length: 12\r\nX-Empty:\r\nX: \t v v "
       "\r\n\r\n";
@@ -91,7 +91,7 @@ TEST(Head, LinesAreStrict) {
   EXPECT_EQ(parse("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").status, 505);
 }
 
-TEST(Head, LengthAndEncodingLeaveNoRoomForTwoReadings) {
+TEST(Head, RejectsAmbiguousFraming) {
   for (const char* fields : {
            "Content-Length: 5\r\nTransfer-Encoding: chunked\r\n",
            "Transfer-Encoding: chunked\r\nContent-Length: 5\r\n",
@@ -130,7 +130,7 @@ TEST(Head, HostIsNeededOnceInHttp11) {
   EXPECT_EQ(parse("GET / HTTP/1.0\r\n\r\n").status, 0);
 }
 
-TEST(Head, TargetsOfEveryForm) {
+TEST(Head, ParsesAllTargetForms) {
   const Parsed absolute = parse("GET http://other:80/a?b=c HTTP/1.1\r\nHost: x\r\n\r\n");
   EXPECT_EQ(absolute.status, 0);
   EXPECT_EQ(absolute.request.target, "/a?b=c");
@@ -157,7 +157,7 @@ TEST(Head, TargetsOfEveryForm) {
 TEST(Head, LimitsHaveTheirOwnStatus) {
   const std::string begin = "GET / HTTP/1.1\r\nHost: x\r\n";
   EXPECT_EQ(parse("GET /" + std::string(max_target, 'a') + " HTTP/1.1\r\nHost: x\r\n\r\n").status, 414);
-  EXPECT_EQ(parse("GET /" + std::string(max_target + 100, 'a')).status, 414);  // without waiting for its end
+  EXPECT_EQ(parse("GET /" + std::string(max_target + 100, 'a')).status, 414);  // Rejected before the line is complete.
   EXPECT_EQ(parse(begin + "A: " + std::string(70'000, 'a') + "\r\n\r\n").status, 431);
   EXPECT_EQ(parse(begin + "A: " + std::string(70'000, 'a'), {}, 1000).status, 431);
   std::string many = begin;
@@ -166,7 +166,7 @@ TEST(Head, LimitsHaveTheirOwnStatus) {
   EXPECT_EQ(parse(many + "A: b\r\n\r\n").status, 431);
 }
 
-TEST(Head, ConnectionWishes) {
+TEST(Head, ParsesConnectionAndExpectFields) {
   EXPECT_FALSE(parse_fields("Connection: foo, Close\r\n").head.keep_alive);
   EXPECT_FALSE(parse_fields("Connection: foo\r\nConnection: close\r\n").head.keep_alive);
   EXPECT_TRUE(parse_fields("Connection: closed\r\n").head.keep_alive);

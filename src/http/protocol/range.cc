@@ -10,10 +10,10 @@ namespace {
 
 struct Spec {
   bool valid = false;
-  std::optional<ByteRange> range;  // absent: outside of the representation
+  std::optional<ByteRange> range;  // Absent if the range is beyond the end of the content.
 };
 
-// "a-b", "a-" or "-n".
+// Parses "a-b", "a-" or "-n".
 Spec parse_spec(std::string_view text, std::uint64_t size) {
   const std::size_t dash = text.find('-');
   if (dash == std::string_view::npos) return {};
@@ -39,8 +39,8 @@ Spec parse_spec(std::string_view text, std::uint64_t size) {
   return {.valid = true, .range = ByteRange{*first, last - *first + 1}};
 }
 
-// Adds a range; whatever it overlaps becomes one with it, at the place of the earliest of them. Those that only touch
-// stay apart: podman 4 wants a part for each.
+// Adds a range and merges it with all that it overlaps, at the position of the earliest. Adjacent ranges are not
+// merged, because podman 4 expects a separate part for each.
 void merge(std::vector<ByteRange>& list, ByteRange added) {
   std::optional<std::size_t> place;
   for (std::size_t i = 0; i < list.size();) {
@@ -54,7 +54,7 @@ void merge(std::vector<ByteRange>& list, ByteRange added) {
     added.length = end - added.offset;
     place = std::min(place.value_or(i), i);
     list.erase(list.begin() + static_cast<std::ptrdiff_t>(i));
-    i = 0;  // the grown range may now touch an earlier one
+    i = 0;  // The merged range may now overlap an earlier one.
   }
   list.insert(list.begin() + static_cast<std::ptrdiff_t>(place.value_or(list.size())), added);
 }

@@ -1,4 +1,4 @@
-// Ranges lie within the representation and do not overlap.
+// Checks that parsed ranges are within the content and do not overlap.
 #include <algorithm>
 #include <cstdint>
 #include <cstring>
@@ -17,8 +17,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::ranges::sort(ranges.list, {}, &ByteRange::offset);
   std::uint64_t end = 0;
   for (const auto& range : ranges.list) {
-    HANSA_ASSERT(range.length > 0 && range.offset >= end, "ranges are apart");
-    HANSA_ASSERT(range.offset < total && range.length <= total - range.offset, "ranges lie within the size");
+    HANSA_ASSERT(range.length > 0 && range.offset >= end, "ranges must not overlap");
+    HANSA_ASSERT(range.offset < total && range.length <= total - range.offset, "ranges must be within the content");
     end = range.offset + range.length;
   }
   return 0;

@@ -9,7 +9,7 @@ namespace {
 constexpr std::size_t status_at = 9;     // "HTTP/1.1 "
 constexpr std::size_t status_line = 12;  // "HTTP/1.1 200"
 
-std::unexpected<Refusal> refuse(std::string message) {
+std::unexpected<Refusal> malformed_response(std::string message) {
   return std::unexpected(Refusal{0, std::move(message)});
 }
 
@@ -21,7 +21,7 @@ bool is_token(std::string_view name) {
   return !name.empty();
 }
 
-// "HTTP/1.1 200 OK"; the phrase may be empty (RFC 9112, 4). The version's last digit, or -1.
+// Parses a line such as "HTTP/1.1 200 OK", whose phrase may be empty (RFC 9112, 4). Returns the minor version, or -1.
 int read_status_line(std::string_view line, int& status) {
   if (line.size() < status_line || !line.starts_with("HTTP/1.") || line[status_at - 1] != ' ') return -1;
   if (line.size() > status_line && line[status_line] != ' ') return -1;
@@ -37,9 +37,9 @@ int read_status_line(std::string_view line, int& status) {
 std::expected<ResponseHead, Refusal> parse_response_head(std::string_view text) {
   ResponseHead head;
   std::size_t at = text.find("\r\n");
-  if (at == std::string_view::npos) return refuse("the status line does not end");
+  if (at == std::string_view::npos) return malformed_response("the status line does not end");
   const int minor = read_status_line(text.substr(0, at), head.status);
-  if (minor < 0) return refuse("the answer does not begin with a status line of HTTP/1.1 or HTTP/1.0");
+  if (minor < 0) return malformed_response("the response does not begin with an HTTP/1.1 or HTTP/1.0 status line");
   if (const auto verdict = check_head_lines(text); !verdict) return std::unexpected(verdict.error());
   at += 2;
   while (at + 2 < text.size()) {
@@ -47,7 +47,8 @@ std::expected<ResponseHead, Refusal> parse_response_head(std::string_view text) 
     const std::string_view line = text.substr(at, end - at);
     at = end + 2;
     const std::size_t colon = line.find(':');
-    if (!is_token(line.substr(0, colon))) return refuse("a header field's name holds what no name may hold");
+    if (!is_token(line.substr(0, colon)))
+      return malformed_response("a header field name contains an invalid character");
     head.headers.add(std::string(line.substr(0, colon)), std::string(trimmed(line.substr(colon + 1))));
   }
   const bool http10 = minor == 0;

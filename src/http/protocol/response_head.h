@@ -1,5 +1,5 @@
-// The head of a response as the client reads it: status line and fields. Pure; the strict rules of head.h hold here
-// too, since a response that two readers understand differently is smuggling in the other direction.
+// Parses a response head (status line and header fields) for the client. The strict rules of head.h apply here too,
+// because an ambiguous response allows response smuggling.
 #pragma once
 
 #include "http/protocol/head.h"
@@ -16,10 +16,10 @@ struct ResponseHead {
   bool interim() const { return status < 200; }
 };
 
-// Parses a complete head (as found by HeadScanner). The refusal's status has no meaning here.
+// Parses a complete head, as found by HeadScanner. Only the message of a returned Refusal is meaningful.
 std::expected<ResponseHead, Refusal> parse_response_head(std::string_view text);
 
-// Has an answer with this head a body at all? `to_head`: it answers HEAD.
+// Returns true if a response with this head can have a body. `to_head` is true if the request was HEAD.
 bool may_have_body(const ResponseHead& head, bool to_head);
 
 }  // namespace hansa::http

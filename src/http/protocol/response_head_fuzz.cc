@@ -1,4 +1,4 @@
-// Heads of answers: whatever bytes arrive, the head is found, accepted or refused; a body is framed in one way only.
+// Checks that any input is accepted or rejected as a response head, and that an accepted body has one framing.
 #include <cstdint>
 
 #include "base/assert.h"

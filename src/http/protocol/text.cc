@@ -16,6 +16,13 @@ bool same_name(std::string_view a, std::string_view b) {
   return true;
 }
 
+bool is_valid_field(std::string_view name, std::string_view value) {
+  constexpr std::string_view line_breaks("\r\n\0", 3);
+  return !name.empty() && name.find_first_of(": \t") == std::string_view::npos &&
+         name.find_first_of(line_breaks) == std::string_view::npos &&
+         value.find_first_of(line_breaks) == std::string_view::npos;
+}
+
 std::string_view trimmed(std::string_view text) {
   while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
   while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
@@ -58,7 +65,8 @@ Result<std::string> percent_decode(std::string_view text) {
       return make_error(ErrorCode::invalid, Subject::request, "the URL has a '%' without two hexadecimal digits");
     }
     const int byte = high * 16 + low;
-    if (byte == 0) return make_error(ErrorCode::invalid, Subject::request, "the URL holds an encoded zero byte (%00)");
+    if (byte == 0)
+      return make_error(ErrorCode::invalid, Subject::request, "the URL contains an encoded zero byte (%00)");
     decoded += static_cast<char>(byte);
     i += 2;
   }

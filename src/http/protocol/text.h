@@ -17,35 +17,38 @@ constexpr char lower(char c) {
 constexpr bool is_digit(char c) {
   return c >= '0' && c <= '9';
 }
-// 0-15, or -1.
+// Returns the value of a hexadecimal digit, or -1.
 constexpr int hex_value(char c) {
   if (is_digit(c)) return c - '0';
   const char l = lower(c);
   return l >= 'a' && l <= 'f' ? l - 'a' + 10 : -1;
 }
 
-// Compares field names and tokens: ASCII letters without case.
+// Compares field names or tokens, ignoring ASCII case.
 bool same_name(std::string_view a, std::string_view b);
 
-// Without spaces and tabs at both ends.
+// Returns true if a header field can be written without breaking the framing of the message.
+bool is_valid_field(std::string_view name, std::string_view value);
+
+// Removes leading and trailing spaces and tabs.
 std::string_view trimmed(std::string_view text);
 
-// Is `token` one of the comma-separated elements of a field value?
+// Returns true if `token` is an element of the comma-separated `list`.
 bool has_token(std::string_view list, std::string_view token);
 
-// A decimal number without sign or spaces that fits; nothing else.
+// Parses a string of decimal digits. Returns nullopt on any other character or on overflow.
 std::optional<std::uint64_t> parse_decimal(std::string_view text);
 
-// "%2f" becomes "/". A broken escape and %00 are ErrorCode::invalid.
+// Decodes escapes such as "%2f". Fails with ErrorCode::invalid on a malformed escape or "%00".
 Result<std::string> percent_decode(std::string_view text);
 
-// "/v2/a%2Fb" becomes {"v2", "a/b"}. REQUIRES: path begins with '/'.
+// Splits and then decodes a path, so "/v2/a%2Fb" becomes {"v2", "a/b"}. REQUIRES: `path` begins with '/'.
 Result<std::vector<std::string>> split_path(std::string_view path);
 
-// "Tue, 24 Nov 2026 03:25:00 GMT" (RFC 9110, 5.6.7).
+// Formats a time as "Tue, 24 Nov 2026 03:25:00 GMT" (RFC 9110, 5.6.7).
 std::string http_date(std::int64_t unix_seconds);
 
-// The standard phrase of a status, "Unknown" if there is none.
+// Returns the standard reason phrase of a status, or "Unknown".
 std::string_view reason_phrase(int status);
 
 }  // namespace hansa::http

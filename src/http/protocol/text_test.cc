@@ -11,7 +11,7 @@ namespace {
 
 using List = std::vector<ByteRange>;
 
-TEST(Path, IsSplitBeforeItIsDecodedSoThatAnEncodedSlashIsNoSeparator) {
+TEST(Path, EncodedSlashIsNotASeparator) {
   EXPECT_EQ(*split_path("/v2/"), (std::vector<std::string>{"v2", ""}));
   EXPECT_EQ(*split_path("/"), (std::vector<std::string>{""}));
   EXPECT_EQ(*split_path("/v2/a%2Fb/sha256%3Aab"), (std::vector<std::string>{"v2", "a/b", "sha256:ab"}));
@@ -43,7 +43,7 @@ TEST(Headers, AreFoundWithoutCaseAndSetReplacesAll) {
   EXPECT_EQ(headers.all("Accept"), (std::vector<std::string_view>{"c"}));
 }
 
-TEST(Text, DatesHaveTheFormOfTheStandard) {
+TEST(Text, FormatsHttpDates) {
   EXPECT_EQ(http_date(784111777), "Sun, 06 Nov 1994 08:49:37 GMT");
   EXPECT_EQ(http_date(0), "Thu, 01 Jan 1970 00:00:00 GMT");
 }
@@ -71,7 +71,7 @@ TEST(Range, MalformedOrUnknownFieldsAreIgnored) {
   }
 }
 
-TEST(Range, WhatLiesOutsideIsUnsatisfiableUnlessSomethingElseExists) {
+TEST(Range, UnsatisfiableOnlyIfAllRangesAreOutOfBounds) {
   EXPECT_EQ(parse_ranges("bytes=10-", 10).outcome, RangeOutcome::unsatisfiable);
   EXPECT_EQ(parse_ranges("bytes=-0", 10).outcome, RangeOutcome::unsatisfiable);
   EXPECT_EQ(parse_ranges("bytes=0-", 0).outcome, RangeOutcome::unsatisfiable);
@@ -79,21 +79,21 @@ TEST(Range, WhatLiesOutsideIsUnsatisfiableUnlessSomethingElseExists) {
   EXPECT_EQ(parse_ranges("bytes=20-30,1-2", 10).list, (List{{1, 2}}));
 }
 
-TEST(Range, OverlappingOnesAreMergedInTheOrderAskedForAndTouchingOnesStayApart) {
+TEST(Range, MergesOverlappingButNotAdjacentRanges) {
   EXPECT_EQ(parse_ranges("bytes=0-1,2-3", 10).list, (List{{0, 2}, {2, 2}}));
   EXPECT_EQ(parse_ranges("bytes=8-9,0-1,1-4", 10).list, (List{{8, 2}, {0, 5}}));
   EXPECT_EQ(parse_ranges("bytes=0-1,6-7,3-4,0-9", 10).list, (List{{0, 10}}));
   EXPECT_EQ(parse_ranges("bytes=0-2,4-6,2-4", 10).list, (List{{0, 7}}));
 }
 
-TEST(Range, TooManySpecificationsAreNotTakenForNone) {
+TEST(Range, ReportsTooManyRanges) {
   std::string field = "bytes=0-0";
   for (std::size_t i = 1; i < max_ranges; ++i) field += "," + std::to_string(i * 10) + "-" + std::to_string(i * 10);
   EXPECT_EQ(parse_ranges(field, 1000).list.size(), max_ranges);
   EXPECT_EQ(parse_ranges(field + ",900-901", 1000).outcome, RangeOutcome::too_many);
 }
 
-// Decodes a whole body given in pieces of `step` bytes; nullopt: refused. Bytes after the end stay in `rest`.
+// Decodes a body in pieces of `step` bytes, or returns nullopt if it is rejected. Stores trailing bytes in `rest`.
 std::optional<std::string> decode(std::string_view text, std::size_t step, std::string* rest = nullptr) {
   ChunkDecoder decoder;
   std::string body;
@@ -106,7 +106,7 @@ std::optional<std::string> decode(std::string_view text, std::size_t step, std::
     if (decoder.data_left() > 0) {
       const std::size_t taken = std::min<std::uint64_t>(available, decoder.data_left());
       body += text.substr(0, taken);
-      decoder.took(taken);
+      decoder.consume_data(taken);
       text.remove_prefix(taken);
       available -= taken;
       continue;
@@ -120,7 +120,7 @@ std::optional<std::string> decode(std::string_view text, std::size_t step, std::
   return body;
 }
 
-TEST(Chunked, DecodesHoweverTheBytesArrive) {
+TEST(Chunked, DecodingIsIndependentOfInputSplits) {
   const std::string text = "5\r\nhello\r\nA;name=\"v\"\r\n0123456789\r\n0\r\nTrailer: x\r\n\r\nNEXT";
   for (std::size_t step = 1; step <= text.size(); ++step) {
     std::string rest;
@@ -129,7 +129,7 @@ TEST(Chunked, DecodesHoweverTheBytesArrive) {
   }
 }
 
-TEST(Chunked, AnythingOutOfFormIsRefused) {
+TEST(Chunked, RejectsMalformedFraming) {
   for (const std::string text :
        {"\r\n", "x\r\n", "5\nhello\r\n0\r\n\r\n", "5\r\nhello0\r\n\r\n", "5\r\nhelloX\r\n", "-1\r\n",
         "0x5\r\nhello\r\n", "5\r\nhello\n0\r\n\r\n", "0\r\nT: x\n\r\n", "0\r\n\n", "5;a\x01\r\n",
@@ -152,7 +152,7 @@ TEST(Chunked, FramingMayNotOutweighTheData) {
     return text + "0\r\n\r\n";
   };
   EXPECT_FALSE(decode(chunks(30, "1;" + std::string(1000, 'x'), "a"), 4096));
-  EXPECT_TRUE(decode(chunks(100'000, "1", "a"), 4096)) << "small chunks alone are odd, not hostile";
+  EXPECT_TRUE(decode(chunks(100'000, "1", "a"), 4096)) << "small chunks without extensions should be accepted";
   EXPECT_TRUE(decode(chunks(1000, "400;signature=" + std::string(300, 'x'), std::string(1024, 'a')), 4096));
 }
 

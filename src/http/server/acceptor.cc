@@ -16,11 +16,11 @@
 namespace hansa::http {
 namespace {
 
-// Out of descriptors or memory: pause, so that the connections in the queue are not asked for in a busy loop.
+// The pause after accept fails for lack of descriptors or memory. It avoids a busy loop.
 constexpr io::Duration exhausted_pause = std::chrono::milliseconds(100);
 constexpr int accepts_per_turn = 64;
-// What the kernel keeps for a client and has not sent yet. Without a bound one that stops reading holds megabytes; a
-// smaller one costs more wakes (docs/internals/one-node.md).
+// Limits unsent data in the kernel per connection. Without a limit, a client that stops reading pins megabytes. A lower
+// limit causes more wakeups (docs/design/performance.md).
 constexpr int unsent_bytes = 1024 * 1024;
 
 LoopState& least_loaded(LoopState& own) {
@@ -44,7 +44,7 @@ void refuse_session(LoopState& own, Accepted accepted) {
   begin_session(own, std::move(accepted));
 }
 
-void place(LoopState& own, int descriptor, const sockaddr_storage& from) {
+void assign_connection(LoopState& own, int descriptor, const sockaddr_storage& from) {
   const int on = 1;
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   ::setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof unsent_bytes);
@@ -65,44 +65,44 @@ void place(LoopState& own, int descriptor, const sockaddr_storage& from) {
   chosen.executor.post([&chosen, moved = std::move(accepted)]() mutable { begin_session(chosen, std::move(moved)); });
 }
 
-enum class Outcome : std::uint8_t { drained, busy, exhausted };
+enum class AcceptOutcome : std::uint8_t { drained, busy, exhausted };
 
-// Accepts what has arrived, but at most `most`.
-Outcome accept_some(LoopState& loop, int listener, int most) {
-  for (int i = 0; i < most; ++i) {
+// Accepts up to `limit` pending connections.
+AcceptOutcome accept_some(LoopState& loop, int listener, int limit) {
+  for (int i = 0; i < limit; ++i) {
     sockaddr_storage from{};
     socklen_t length = sizeof from;
     const int descriptor =
         ::accept4(listener, reinterpret_cast<sockaddr*>(&from), &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (descriptor >= 0) {
-      place(loop, descriptor, from);
+      assign_connection(loop, descriptor, from);
       continue;
     }
-    if (errno == EAGAIN || errno == EWOULDBLOCK) return Outcome::drained;
+    if (errno == EAGAIN || errno == EWOULDBLOCK) return AcceptOutcome::drained;
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-      loop.server.log.warn("no new connections can be accepted for a moment; raise the limit of open files",
+      loop.server.log.warn("failed to accept a connection; raise the limit of open files",
                            {{"error", std::strerror(errno)}});
-      return Outcome::exhausted;
+      return AcceptOutcome::exhausted;
     }
-    // Anything else concerns only the connection that was being accepted (ECONNABORTED, network errors).
+    // Other errors, such as ECONNABORTED, affect only the connection being accepted.
   }
-  return Outcome::busy;
+  return AcceptOutcome::busy;
 }
 
 }  // namespace
 
 io::Task<void> accept_loop(LoopState& loop, int descriptor) {
   Socket listener(loop.loop, descriptor);
-  for (bool going = true; going;) {
-    const Outcome outcome = accept_some(loop, descriptor, accepts_per_turn);
-    if (outcome == Outcome::exhausted) {
+  for (bool running = true; running;) {
+    const AcceptOutcome outcome = accept_some(loop, descriptor, accepts_per_turn);
+    if (outcome == AcceptOutcome::exhausted) {
       const auto slept = co_await io::sleep_for(exhausted_pause);
-      going = slept.has_value();
-    } else if (outcome == Outcome::busy) {
+      running = slept.has_value();
+    } else if (outcome == AcceptOutcome::busy) {
       co_await io::yield();
     } else {
       const Wake wake = co_await listener.wait(Ready::read, no_deadline);
-      going = wake == Wake::ready;
+      running = wake == Wake::ready;
     }
   }
   accept_some(loop, descriptor, accepts_per_turn);

@@ -1,12 +1,12 @@
-// The accepting of connections on one loop.
+// Accepts connections on one event loop.
 #pragma once
 
 #include "http/server/loop_state.h"
 
 namespace hansa::http {
 
-// Accepts on `descriptor`, which it takes over, until cancelled; then once more what has arrived. A connection goes to
-// the loop that has the fewest.
+// Takes ownership of the listening socket `descriptor` and accepts connections until cancelled, then accepts one last
+// batch. Each connection is assigned to the loop with the fewest connections.
 io::Task<void> accept_loop(LoopState& loop, int descriptor);
 
 }  // namespace hansa::http

@@ -1,4 +1,4 @@
-// Whom a connection comes from, for limits per client.
+// Identifies clients for per-client limits.
 #pragma once
 
 #include <string>
@@ -6,9 +6,9 @@
 
 namespace hansa::http {
 
-// An IPv4 address stands for one client (or for all behind one translating router). Of IPv6 the first 64 bits do,
-// "2001:db8:0:1::/64": the rest is the client's own to choose. `address`: as Connection::client has it; what is no
-// address stands for itself.
+// Returns the key under which `address` (see Connection::client) is counted. For IPv4 this is the address, which may be
+// shared behind NAT. For IPv6 it is the /64 prefix, such as "2001:db8:0:1::/64", because a client can choose the
+// remaining bits freely. Any other text is returned unchanged.
 std::string client_network(std::string_view address);
 
 }  // namespace hansa::http

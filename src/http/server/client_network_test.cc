@@ -17,7 +17,7 @@ TEST(ClientNetwork, IPv6ClientsAreKnownByTheirFirst64Bits) {
   EXPECT_EQ(client_network("::1"), "::/64");
 }
 
-TEST(ClientNetwork, WhatIsNoAddressStandsForItself) {
+TEST(ClientNetwork, NonAddressIsReturnedUnchanged) {
   EXPECT_EQ(client_network(""), "");
   EXPECT_EQ(client_network("a:b"), "a:b");
 }

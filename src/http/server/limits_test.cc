@@ -26,8 +26,8 @@ Limits short_limits() {
   return limits;
 }
 
-// Waits on the server's thread until `open` is set; cancelled with its request.
-struct Gate {
+// Blocks handlers until `open` is set or their request is cancelled.
+struct Latch {
   std::atomic<bool> open = false;
   std::atomic<int> waiting = 0;
 
@@ -39,13 +39,13 @@ struct Gate {
     }
     co_return Result<void>{};
   }
-  void await_visitors(int count) const {
+  void await_waiters(int count) const {
     while (waiting < count) std::this_thread::yield();
   }
 };
 
-TEST(Timeouts, AnIdleConnectionIsClosedInSilence) {
-  Running running(echo, short_limits());
+TEST(Timeouts, IdleConnectionIsClosedWithoutResponse) {
+  TestServer running(echo, short_limits());
   Client fresh(running.port());
   Client used(running.port());
   EXPECT_EQ(used.get("/").status, 200);
@@ -53,8 +53,8 @@ TEST(Timeouts, AnIdleConnectionIsClosedInSilence) {
   EXPECT_EQ(used.rest(), "");
 }
 
-TEST(Timeouts, AHeadThatDoesNotEndIsAnswered408HoweverSteadilyItArrives) {
-  Running running(echo, short_limits());
+TEST(Timeouts, TricklingHeadGets408) {
+  TestServer running(echo, short_limits());
   Client client(running.port());
   client.send("GET / HTTP/1.1\r\nHost: x\r\nA: ");
   const auto began = now();
@@ -63,36 +63,36 @@ TEST(Timeouts, AHeadThatDoesNotEndIsAnswered408HoweverSteadilyItArrives) {
   EXPECT_GE(now() - began, std::chrono::milliseconds(90));
 }
 
-TEST(Timeouts, ABodyThatStandsStillIsAnError) {
-  Running running(echo, short_limits());
+TEST(Timeouts, StalledBodyIsAnError) {
+  TestServer running(echo, short_limits());
   Client client(running.port());
   const Answer answer = client.ask("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\nhello");
   EXPECT_EQ(answer.status, 408);
   EXPECT_NE(answer.body.find("timeout"), std::string::npos) << answer.body;
 }
 
-TEST(Timeouts, ASlowBodyThatMovesIsNotCut) {
+TEST(Timeouts, SlowButSteadyBodySucceeds) {
   Limits limits = short_limits();
   limits.transfer_timeout = std::chrono::milliseconds(400);
-  Running running(echo, limits);
+  TestServer running(echo, limits);
   Client client(running.port());
   client.send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 20\r\n\r\n");
   for (int i = 0; i < 20; ++i) {
-    EXPECT_FALSE(client.readable(40));  // in all twice the time-out
+    EXPECT_FALSE(client.readable(40));  // The total is twice the timeout.
     client.send("x");
   }
   EXPECT_EQ(client.answer().body, "PUT / 20:xxxxxxxxxxxxxxxxxxxx");
 }
 
-Limits with_least_progress(std::size_t bytes) {
+Limits with_min_progress(std::size_t bytes) {
   Limits limits;
   limits.transfer_timeout = 800ms;
-  limits.least_progress = bytes;
+  limits.min_progress = bytes;
   return limits;
 }
 
-TEST(Timeouts, ABodyThatTricklesIsCutAndSoIsOneThatIsAllFraming) {
-  Running running(echo, with_least_progress(1000));
+TEST(Timeouts, BodyBelowMinimumProgressGets408) {
+  TestServer running(echo, with_min_progress(1000));
   for (const std::string framing : {"Content-Length: 9999\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n1;"}) {
     Client client(running.port());
     client.send("PUT / HTTP/1.1\r\nHost: x\r\n" + framing);
@@ -102,18 +102,18 @@ TEST(Timeouts, ABodyThatTricklesIsCutAndSoIsOneThatIsAllFraming) {
   }
 }
 
-TEST(Timeouts, EachLeastProgressGivesTheWholeTimeAnew) {
-  Running running(echo, with_least_progress(2));
+TEST(Timeouts, MinimumProgressRestartsTimeout) {
+  TestServer running(echo, with_min_progress(2));
   Client client(running.port());
   client.send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 40\r\n\r\n");
   for (int i = 0; i < 40; ++i) {
-    ASSERT_FALSE(client.readable(40));  // in all twice the time-out
+    ASSERT_FALSE(client.readable(40));  // The total is twice the timeout.
     client.send("x");
   }
   EXPECT_EQ(client.answer().status, 200);
 }
 
-TEST(Timeouts, TheTimeInWhichAHandlerDoesNotReadIsNotTheSenders) {
+TEST(Timeouts, HandlerDelayDoesNotCountAgainstSender) {
   const auto busy = [](Request& request) -> io::Task<Response> {
     std::byte first[1];
     const auto got = co_await request.body->read(first);
@@ -121,7 +121,7 @@ TEST(Timeouts, TheTimeInWhichAHandlerDoesNotReadIsNotTheSenders) {
     EXPECT_TRUE(got && slept);
     co_return co_await echo(request);
   };
-  Running running(busy, with_least_progress(1000));
+  TestServer running(busy, with_min_progress(1000));
   Client client(running.port());
   client.send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nx");
   ASSERT_FALSE(client.readable(1500));
@@ -129,8 +129,8 @@ TEST(Timeouts, TheTimeInWhichAHandlerDoesNotReadIsNotTheSenders) {
   EXPECT_EQ(client.answer().body, "PUT / 1:y");
 }
 
-TEST(Timeouts, AnUnwantedBodyIsNotThrownAwayForEverHoweverSteadilyItArrives) {
-  Running running([](Request&) -> io::Task<Response> { co_return Response{}; }, short_limits());
+TEST(Timeouts, DiscardingUnreadBodyIsTimeLimited) {
+  TestServer running([](Request&) -> io::Task<Response> { co_return Response{}; }, short_limits());
   Client client(running.port());
   const Answer answer = client.ask("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n");
   EXPECT_EQ(answer.status, 200);
@@ -138,13 +138,13 @@ TEST(Timeouts, AnUnwantedBodyIsNotThrownAwayForEverHoweverSteadilyItArrives) {
   const auto began = now();
   while (running.server().counters().connections > 0 && now() - began < std::chrono::seconds(5)) {
     client.send("a");
-    client.readable(10);  // the pace, until the server has said goodbye
+    client.readable(10);  // Paces the loop until the server closes the connection.
   }
   EXPECT_EQ(running.server().counters().connections, 0u);
 }
 
-TEST(Timeouts, AClientThatDoesNotReadItsAnswerIsCut) {
-  Running running(
+TEST(Timeouts, ClientThatStopsReadingIsDisconnected) {
+  TestServer running(
       [](Request&) -> io::Task<Response> {
         Response response;
         response.body = std::string(100'000'000, 'x');
@@ -161,8 +161,8 @@ TEST(Timeouts, AClientThatDoesNotReadItsAnswerIsCut) {
   EXPECT_EQ(running.server().counters().connections, 0u);
 }
 
-TEST(Timeouts, AHandlerMayThinkForLongerThanAnyOfThem) {
-  Running running(
+TEST(Timeouts, HandlerMayRunLongerThanAllTimeouts) {
+  TestServer running(
       [](Request&) -> io::Task<Response> {
         const auto slept = co_await io::sleep_for(300ms);
         EXPECT_TRUE(slept);
@@ -173,10 +173,10 @@ TEST(Timeouts, AHandlerMayThinkForLongerThanAnyOfThem) {
   EXPECT_EQ(client.get("/").status, 200);
 }
 
-TEST(ConnectionLimit, TheOneTooManyIsAnswered503AndTheOthersGoOn) {
+TEST(ConnectionLimit, ExcessConnectionGets503) {
   Limits limits;
   limits.connections = 2;
-  Running running(echo, limits);
+  TestServer running(echo, limits);
   Client first(running.port());
   auto second = std::make_unique<Client>(running.port());
   EXPECT_EQ(first.get("/").status, 200);
@@ -196,7 +196,7 @@ TEST(ConnectionLimit, TheOneTooManyIsAnswered503AndTheOthersGoOn) {
 
 constexpr in_addr_t another_client = INADDR_LOOPBACK + 1;
 
-std::vector<std::unique_ptr<Client>> served_clients(const Running& running, int count) {
+std::vector<std::unique_ptr<Client>> served_clients(const TestServer& running, int count) {
   std::vector<std::unique_ptr<Client>> out;
   for (int i = 0; i < count; ++i) {
     out.push_back(std::make_unique<Client>(running.port()));
@@ -209,7 +209,7 @@ TEST(ClientLimit, AGreedyClientCannotKeepOthersOut) {
   Limits limits;
   limits.connections = 4;
   limits.connections_per_client = 3;
-  Running running(echo, limits);
+  TestServer running(echo, limits);
   const auto greedy = served_clients(running, 3);
   Client fourth(running.port());
   const Answer refusal = fourth.get("/");
@@ -220,16 +220,16 @@ TEST(ClientLimit, AGreedyClientCannotKeepOthersOut) {
   EXPECT_EQ(other.get("/").status, 200);
   EXPECT_EQ(running.server().counters().refused, 1u);
   EXPECT_EQ(running.server().counters().refused_clients, 1u);
-  // One more of the other client is too many for the server, not for the client.
+  // This connection exceeds the server's limit but not the client's.
   EXPECT_EQ(Client(running.port(), another_client).get("/").status, 503);
   EXPECT_EQ(running.server().counters().refused, 2u);
   EXPECT_EQ(running.server().counters().refused_clients, 1u);
 }
 
-TEST(ClientLimit, AConnectionThatEndsMakesRoomForTheNext) {
+TEST(ClientLimit, ClosedConnectionFreesQuota) {
   Limits limits;
   limits.connections_per_client = 1;
-  Running running(echo, limits);
+  TestServer running(echo, limits);
   for (int i = 0; i < 20; ++i) {
     {
       Client client(running.port());
@@ -240,73 +240,73 @@ TEST(ClientLimit, AConnectionThatEndsMakesRoomForTheNext) {
   }
 }
 
-TEST(ClientLimit, RequestsThatArePipelinedAreNotUnderWayAtOnce) {
-  std::atomic<int> under_way = 0;
-  std::atomic<int> most = 0;
-  Running running([&](Request&) -> io::Task<Response> {
-    most = std::max(most.load(), ++under_way);
-    static_cast<void>(co_await io::sleep_for(5ms));  // the others would begin meanwhile
-    --under_way;
+TEST(ClientLimit, PipelinedRequestsRunSequentially) {
+  std::atomic<int> active = 0;
+  std::atomic<int> max_active = 0;
+  TestServer running([&](Request&) -> io::Task<Response> {
+    max_active = std::max(max_active.load(), ++active);
+    static_cast<void>(co_await io::sleep_for(5ms));  // Gives the other requests a chance to start.
+    --active;
     co_return Response{};
   });
   Client client(running.port());
   for (int i = 0; i < 5; ++i) client.send("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
   for (int i = 0; i < 5; ++i) EXPECT_EQ(client.answer().status, 200);
-  EXPECT_EQ(most, 1);
+  EXPECT_EQ(max_active, 1);
 }
 
 TEST(ClientLimit, ZeroIsNoLimit) {
   Limits limits;
   limits.connections = 8;
   limits.connections_per_client = 0;
-  Running running(echo, limits);
+  TestServer running(echo, limits);
   const auto clients = served_clients(running, 8);
   EXPECT_EQ(Client(running.port(), another_client).get("/").status, 503);
 }
 
-// Answers "/wait" once the gate is open, and all else at once.
-Handler behind(Gate& gate) {
-  return [&gate](Request& request) -> io::Task<Response> {
-    if (request.target == "/wait") static_cast<void>(co_await gate.pass());
+// Returns a handler that blocks "/wait" until the latch opens and serves other paths immediately.
+Handler blocking_handler(Latch& latch) {
+  return [&latch](Request& request) -> io::Task<Response> {
+    if (request.target == "/wait") static_cast<void>(co_await latch.pass());
     co_return Response{};
   };
 }
 
-// It has asked nothing, so that it is known to have one file.
-std::unique_ptr<Client> idle_client(Running& running) {
+// Connects without sending a request, so the connection uses exactly one file.
+std::unique_ptr<Client> idle_client(TestServer& running) {
   const auto before = running.server().counters().connections;
   auto client = std::make_unique<Client>(running.port());
   while (running.server().counters().connections == before) std::this_thread::yield();
   return client;
 }
 
-std::unique_ptr<Client> client_at_work(Running& running, Gate& gate) {
-  const int before = gate.waiting;
+std::unique_ptr<Client> active_client(TestServer& running, Latch& latch) {
+  const int before = latch.waiting;
   auto client = idle_client(running);
   client->send("GET /wait HTTP/1.1\r\nHost: x\r\n\r\n");
-  gate.await_visitors(before + 1);
+  latch.await_waiters(before + 1);
   return client;
 }
 
-TEST(FileLimit, AConnectionThatWaitsTakesOneFileAndOneAtWorkTwo) {
-  Gate gate;
-  Running running(behind(gate), {.connections_per_client = 0, .files = 4});
+TEST(FileLimit, IdleConnectionUsesOneFileAndActiveOneTwo) {
+  Latch latch;
+  TestServer running(blocking_handler(latch), {.connections_per_client = 0, .files = 4});
   const auto first = idle_client(running);
   const auto second = idle_client(running);
-  const auto busy = client_at_work(running, gate);
+  const auto busy = active_client(running, latch);
   EXPECT_EQ(Client(running.port()).get("/").status, 503);
   const Answer refusal = first->get("/");
   EXPECT_EQ(refusal.status, 503);
   EXPECT_EQ(refusal.field("Retry-After"), "1");
   EXPECT_TRUE(first->closed());
   EXPECT_EQ(running.server().counters().refused, 2U);
-  gate.open = true;
+  latch.open = true;
   EXPECT_EQ(busy->answer().status, 200);
   EXPECT_EQ(busy->get("/").status, 200);
 }
 
-TEST(FileLimit, WhatRequestsAndConnectionsTookIsGivenBackHoweverTheyEnd) {
-  Running running(echo, {.connections_per_client = 1, .files = 2});
+TEST(FileLimit, FilesAreReleasedHoweverRequestsEnd) {
+  TestServer running(echo, {.connections_per_client = 1, .files = 2});
   for (int i = 0; i < 10; ++i) {
     {
       Client client(running.port());
@@ -318,22 +318,22 @@ TEST(FileLimit, WhatRequestsAndConnectionsTookIsGivenBackHoweverTheyEnd) {
   }
 }
 
-TEST(FileLimit, AClientWhoseConnectionsAreAllAtWorkLeavesOthersTheirFiles) {
-  Gate gate;
-  Running running(behind(gate), {.files = 8});
-  const std::array greedy = {client_at_work(running, gate), client_at_work(running, gate),
-                             client_at_work(running, gate)};
+TEST(FileLimit, BusyClientCannotUseAllFiles) {
+  Latch latch;
+  TestServer running(blocking_handler(latch), {.files = 8});
+  const std::array greedy = {active_client(running, latch), active_client(running, latch),
+                             active_client(running, latch)};
   EXPECT_EQ(Client(running.port()).get("/").status, 429);
   EXPECT_EQ(Client(running.port(), another_client).get("/").status, 200);
-  gate.open = true;
+  latch.open = true;
   for (const auto& client : greedy) EXPECT_EQ(client->answer().status, 200);
 }
 
-TEST(Drain, RequestsUnderWayAreAnsweredIdleConnectionsCloseAndNewOnesAreRefused) {
-  Gate gate;
-  Running running([&gate](Request& request) -> io::Task<Response> {
+TEST(Drain, FinishesActiveRequestsClosesIdleConnectionsAndRefusesNewOnes) {
+  Latch latch;
+  TestServer running([&latch](Request& request) -> io::Task<Response> {
     if (request.target == "/wait") {
-      auto passed = co_await gate.pass();
+      auto passed = co_await latch.pass();
       EXPECT_TRUE(passed);
     }
     Response response;
@@ -342,35 +342,35 @@ TEST(Drain, RequestsUnderWayAreAnsweredIdleConnectionsCloseAndNewOnesAreRefused)
   });
   auto owned = std::make_unique<Client>(running.port());
   Client& busy = *owned;
-  // Connections are spread evenly, so that each loop has an idle one, and what is seen of all holds for the busy one's.
+  // Connections are spread evenly, so every loop gets an idle one. Once all are closed, every loop is draining.
   std::vector<std::unique_ptr<Client>> idle;
   for (int i = 0; i < 3; ++i) {
     idle.push_back(std::make_unique<Client>(running.port()));
     EXPECT_EQ(idle.back()->get("/").status, 200);
   }
   busy.send("GET /wait HTTP/1.1\r\nHost: x\r\n\r\n");
-  gate.await_visitors(1);
+  latch.await_waiters(1);
   std::thread stopper([&] { running.server().stop(); });
   for (const auto& client : idle) EXPECT_TRUE(client->closed());
   EXPECT_FALSE(Client(running.port()).connected());
   EXPECT_FALSE(busy.readable(0));
-  gate.open = true;
+  latch.open = true;
   const Answer answer = busy.answer();
   EXPECT_EQ(answer.body, "done");
   EXPECT_EQ(answer.field("Connection"), "close");
   EXPECT_TRUE(busy.closed());
-  owned.reset();  // otherwise the server waits a moment for the client to notice
+  owned.reset();  // Otherwise the server lingers until the client closes.
   stopper.join();
 }
 
-TEST(Drain, WhatDoesNotEndInTimeIsCancelled) {
-  Gate gate;
+TEST(Drain, CancelsRequestsAfterDrainTimeout) {
+  Latch latch;
   Limits limits;
   limits.drain_timeout = std::chrono::milliseconds(50);
   std::atomic<bool> cancelled = false;
-  Running running(
+  TestServer running(
       [&](Request&) -> io::Task<Response> {
-        auto passed = co_await gate.pass();
+        auto passed = co_await latch.pass();
         cancelled = !passed && passed.error().code == ErrorCode::cancelled;
         co_return Response{};
       },
@@ -379,14 +379,14 @@ TEST(Drain, WhatDoesNotEndInTimeIsCancelled) {
   client.send("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
   Client reading(running.port());
   reading.send("GET / HTTP/1.1\r\nHos");
-  gate.await_visitors(1);
+  latch.await_waiters(1);
   running.server().stop();
   EXPECT_TRUE(cancelled);
   EXPECT_EQ(running.server().counters().connections, 0u);
 }
 
 TEST(Drain, UnderLoadEveryRequestIsAnsweredOrNeverBegun) {
-  Running running(echo);
+  TestServer running(echo);
   std::atomic<bool> stopping = false;
   std::atomic<int> answered = 0;
   std::atomic<int> torn = 0;
@@ -399,7 +399,7 @@ TEST(Drain, UnderLoadEveryRequestIsAnsweredOrNeverBegun) {
         for (int k = 0; k < 50; ++k) {
           if (!client.send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello")) break;
           const Answer answer = client.answer();
-          if (answer.status == 0) break;  // closed between two requests
+          if (answer.status == 0) break;  // The server closed the connection between requests.
           if (answer.body != "PUT / 5:hello") ++torn;
           ++answered;
           if (answer.field("Connection") == "close") break;
@@ -415,8 +415,8 @@ TEST(Drain, UnderLoadEveryRequestIsAnsweredOrNeverBegun) {
   EXPECT_EQ(running.server().counters().connections, 0u);
 }
 
-TEST(Drain, StopIsFineTwiceAndWithoutConnections) {
-  Running running(echo);
+TEST(Drain, StopIsIdempotent) {
+  TestServer running(echo);
   running.server().stop();
   running.server().stop();
 }

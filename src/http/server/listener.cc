@@ -14,14 +14,14 @@
 namespace hansa::http {
 namespace {
 
-constexpr int backlog = 1024;  // the kernel cuts it to net.core.somaxconn
+constexpr int listen_backlog = 1024;  // The kernel caps it at net.core.somaxconn.
 
-struct Target {
+struct BindAddress {
   sockaddr_storage address{};
   socklen_t length = 0;
 };
 
-void set_port(Target& target, std::uint16_t port) {
+void set_port(BindAddress& target, std::uint16_t port) {
   if (target.address.ss_family == AF_INET6) {
     reinterpret_cast<sockaddr_in6&>(target.address).sin6_port = htons(port);
   } else {
@@ -29,7 +29,7 @@ void set_port(Target& target, std::uint16_t port) {
   }
 }
 
-std::string place(const std::string& address, std::uint16_t port) {
+std::string format_address(const std::string& address, std::uint16_t port) {
   const bool v6 = address.find(':') != std::string::npos;
   return (v6 ? "[" + address + "]" : address.empty() ? "*" : address) + ":" + std::to_string(port);
 }
@@ -44,14 +44,14 @@ Error cannot_listen(const std::string& address, std::uint16_t port, int error) {
       advice = "not allowed; ports below 1024 need root or CAP_NET_BIND_SERVICE, or choose another port";
       break;
     case EADDRNOTAVAIL: advice = "this machine has no such address; use one of its own, or 0.0.0.0 for all"; break;
-    case EAFNOSUPPORT: advice = "this machine does not speak that address family (IPv6 switched off?)"; break;
+    case EAFNOSUPPORT: advice = "this machine does not support that address family (is IPv6 disabled?)"; break;
     default: advice = std::strerror(error);
   }
   return make_error(ErrorCode::unavailable, Subject::config,
-                    "cannot listen on " + place(address, port) + ": " + advice);
+                    "cannot listen on " + format_address(address, port) + ": " + advice);
 }
 
-Result<Target> resolve(const std::string& address, std::uint16_t port) {
+Result<BindAddress> resolve_bind_address(const std::string& address, std::uint16_t port) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
@@ -60,11 +60,11 @@ Result<Target> resolve(const std::string& address, std::uint16_t port) {
       ::getaddrinfo(address.empty() ? nullptr : address.c_str(), std::to_string(port).c_str(), &hints, &raw);
   if (failure != 0) {
     return make_error(ErrorCode::invalid, Subject::config,
-                      "cannot listen on " + place(address, port) + ": the address cannot be resolved (" +
+                      "cannot listen on " + format_address(address, port) + ": the address cannot be resolved (" +
                           ::gai_strerror(failure) + "); give an IP address or a host name of this machine");
   }
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> list(raw, ::freeaddrinfo);
-  // All addresses: the IPv6 wildcard takes IPv4 too. A name: IPv4 first.
+  // For all addresses prefer the IPv6 wildcard, which also accepts IPv4. For a host name prefer IPv4.
   const int preferred = address.empty() ? AF_INET6 : AF_INET;
   const addrinfo* chosen = list.get();
   for (const addrinfo* entry = list.get(); entry != nullptr; entry = entry->ai_next) {
@@ -72,13 +72,13 @@ Result<Target> resolve(const std::string& address, std::uint16_t port) {
     chosen = entry;
     break;
   }
-  Target target{.length = chosen->ai_addrlen};
+  BindAddress target{.length = chosen->ai_addrlen};
   std::memcpy(&target.address, chosen->ai_addr, chosen->ai_addrlen);
   return target;
 }
 
-// A bound socket, or -errno.
-int bind_socket(const Target& target, bool share_port) {
+// Returns a bound socket, or -errno.
+int bind_socket(const BindAddress& target, bool share_port) {
   const int descriptor = ::socket(target.address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (descriptor < 0) return -errno;
   const int on = 1;
@@ -118,12 +118,12 @@ PeerAddress peer_address(const sockaddr_storage& from) {
 }
 
 Result<Listeners> open_listeners(const std::string& address, std::uint16_t port, std::size_t count) {
-  HANSA_TRY(Target target, resolve(address, port));
-  // A port shared by SO_REUSEPORT would also be shared with another Hansa of the same user: half of the requests would
-  // go there. So the first attempt does not share, which fails if anybody listens.
+  HANSA_TRY(BindAddress target, resolve_bind_address(address, port));
+  // With SO_REUSEPORT, binding would succeed even if another Hansa process of the same user had the port, and that
+  // process would get half of the connections. So first probe without the option, which fails if the port is in use.
   int probe = bind_socket(target, false);
   if (probe == -EAFNOSUPPORT && address.empty()) {
-    HANSA_TRY(target, resolve("0.0.0.0", port));
+    HANSA_TRY(target, resolve_bind_address("0.0.0.0", port));
     probe = bind_socket(target, false);
   }
   if (probe < 0) return cannot_listen(address, port, -probe);
@@ -139,7 +139,7 @@ Result<Listeners> open_listeners(const std::string& address, std::uint16_t port,
       return cannot_listen(address, port, -descriptor);
     }
     listeners.descriptors.push_back(descriptor);
-    if (::listen(descriptor, backlog) != 0) {
+    if (::listen(descriptor, listen_backlog) != 0) {
       const int error = errno;
       close_all();
       return cannot_listen(address, port, error);

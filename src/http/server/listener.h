@@ -1,4 +1,4 @@
-// Opening listening sockets. Plain system calls, no event loop.
+// Opens listening sockets with plain system calls.
 #pragma once
 
 #include <cstdint>
@@ -12,12 +12,13 @@ struct sockaddr_storage;
 namespace hansa::http {
 
 struct Listeners {
-  std::vector<int> descriptors;  // one per loop, all on the same port; whoever takes them closes them
+  std::vector<int> descriptors;  // One socket per loop, all on the same port. The caller must close them.
   std::uint16_t port = 0;
 };
 
-// `address`: an IPv4 or IPv6 address, or a host name (its first IPv4 address, else its first); empty: all addresses.
-// `port` 0: the kernel chooses. Blocks (name resolution). Errors (config) say what to do.
+// Opens `count` listening sockets. `address` is an IP address, a host name, or empty for all addresses. A host name
+// resolves to its first IPv4 address if it has one. If `port` is 0, the kernel chooses it. Blocks during name
+// resolution. Errors have Subject::config and suggest a fix.
 Result<Listeners> open_listeners(const std::string& address, std::uint16_t port, std::size_t count);
 
 struct PeerAddress {

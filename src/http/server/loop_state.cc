@@ -1,16 +1,17 @@
 #include "http/server/loop_state.h"
 
-#include "http/server/session.h"
-#include "http/protocol/text.h"
 #include "base/mutex.h"
+#include "http/protocol/text.h"
+#include "http/server/session.h"
 
 namespace hansa::http {
 namespace {
 
-// Who may have more than the usual share of the connections may have the files for them.
+// If the per-client connection limit was raised above the default, a client may also use all files.
 std::size_t files_per_client(const Limits& limits) {
   if (limits.files == 0 || limits.connections_per_client == 0) return 0;
-  return limits.connections_per_client > share_of_one(limits.connections) ? limits.files : share_of_one(limits.files);
+  return limits.connections_per_client > default_client_quota(limits.connections) ? limits.files
+                                                                                  : default_client_quota(limits.files);
 }
 
 }  // namespace
@@ -40,13 +41,13 @@ Admission ServerState::admit(const std::string& client) {
   MutexLock lock(clients_lock_);
   const Decision decision = take_connection(client);
   lock.unlock();
-  return note(decision, client);
+  return record(decision, client);
 }
 
 void ServerState::leave(const std::string& client) {
   const MutexLock lock(clients_lock_);
-  clients_.give_back(client);
-  give_back_file(client);
+  clients_.release(client);
+  release_file(client);
 }
 
 Admission ServerState::admit_request(const std::string& client) {
@@ -54,13 +55,13 @@ Admission ServerState::admit_request(const std::string& client) {
   MutexLock lock(clients_lock_);
   const Decision decision = take_file(client);
   lock.unlock();
-  return note(decision, client);
+  return record(decision, client);
 }
 
 void ServerState::leave_request(const std::string& client) {
   if (options.limits.files == 0) return;
   const MutexLock lock(clients_lock_);
-  give_back_file(client);
+  release_file(client);
 }
 
 ServerState::Decision ServerState::take_connection(const std::string& client) {
@@ -68,44 +69,44 @@ ServerState::Decision ServerState::take_connection(const std::string& client) {
   if (open_connections() >= limits.connections) return {Admission::server_full, "connections", limits.connections};
   if (!clients_.take(client)) return {Admission::client_full, "connections", limits.connections_per_client};
   const Decision socket = take_file(client);
-  if (socket.admission != Admission::admitted) clients_.give_back(client);
+  if (socket.admission != Admission::admitted) clients_.release(client);
   return socket;
 }
 
 ServerState::Decision ServerState::take_file(const std::string& client) {
   const std::size_t limit = options.limits.files;
   if (limit != 0 && files_taken_ >= limit) return {Admission::server_full, "open files", limit};
-  if (!files_.take(client)) return {Admission::client_full, "open files", files_.most()};
+  if (!files_.take(client)) return {Admission::client_full, "open files", files_.limit()};
   ++files_taken_;
   return {};
 }
 
-void ServerState::give_back_file(const std::string& client) {
-  files_.give_back(client);
+void ServerState::release_file(const std::string& client) {
+  files_.release(client);
   --files_taken_;
 }
 
-Admission ServerState::note(Decision decision, const std::string& client) {
+Admission ServerState::record(Decision decision, const std::string& client) {
   if (decision.admission == Admission::admitted) return decision.admission;
   const bool by_client = decision.admission == Admission::client_full;
   MutexLock lock(clients_lock_);
-  const auto unsaid = (by_client ? client_full_pace_ : server_full_pace_).count(clock->boot());
+  const auto count = (by_client ? client_full_log_ : server_full_log_).count(clock->boot());
   lock.unlock();
   refused.fetch_add(1, std::memory_order_relaxed);
   if (by_client) refused_clients.fetch_add(1, std::memory_order_relaxed);
-  if (unsaid) {
-    log.warn(by_client ? "connections of a client that has as many as one may have are refused"
-                       : "connections are refused: there are as many as this server may have",
-             {{"client", client}, {"limit", decision.limit}, {"of", decision.of}, {"refused", *unsaid}});
+  if (count) {
+    log.warn(by_client ? "refused connections because a client reached its limit"
+                       : "refused connections because the server reached its limit",
+             {{"client", client}, {"limit", decision.limit}, {"resource", decision.resource}, {"count", *count}});
   }
   return decision.admission;
 }
 
 LoopState::LoopState(ServerState& s, io::asio::Loop& l, io::Executor& e)
-    : Pulse(l, e, s.options.limits, s.options.traffic), server(s), acceptors(e), connections(e) {}
+    : LoopContext(l, e, s.options.limits, s.options.traffic), server(s), acceptors(e), connections(e) {}
 
 void LoopState::wake_idle() {
-  // A woken wait completes by a posted handler, so nobody leaves during this loop.
+  // An interrupted wait resumes through a posted handler, so no session is removed during this loop.
   for (Session* session : sessions_) session->drain();
 }
 

@@ -1,4 +1,4 @@
-// What the connections of a server share: per server (ServerState) and per event loop (LoopState).
+// State that a server's connections share, across all loops (ServerState) and within one loop (LoopState).
 #pragma once
 
 #include <atomic>
@@ -8,13 +8,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/mutex.h"
 #include "base/per_client_quota.h"
-#include "http/transport/idle_timer.h"
 #include "http/server/server.h"
+#include "http/transport/loop_context.h"
 #include "http/transport/tls.h"
 #include "io/log_rate_limiter.h"
 #include "io/scope.h"
-#include "base/mutex.h"
 
 namespace hansa::http {
 
@@ -23,7 +23,8 @@ class LoopState;
 
 enum class Admission : std::uint8_t { admitted, server_full, client_full };
 
-inline constexpr std::size_t refusals_per_loop = 64;  // connections over the limit that are told so at once; more: cut
+// How many rejected connections a loop sends an error response to concurrently. Further ones are just closed.
+inline constexpr std::size_t refusals_per_loop = 64;
 
 struct ServerState {
   ServerState(ServerOptions options, Handler handler, Logger& log);
@@ -37,59 +38,60 @@ struct ServerState {
   std::atomic<std::uint64_t> refused = 0;
   std::atomic<std::uint64_t> refused_clients = 0;
   Mutex tls_lock;
-  std::shared_ptr<TlsContext> tls;  // under tls_lock; null: plain
+  std::shared_ptr<TlsContext> tls HANSA_GUARDED_BY(tls_lock);  // Null without TLS.
   std::vector<std::unique_ptr<LoopState>> loops;
 
   std::shared_ptr<TlsContext> current_tls();
   std::size_t open_connections() const;
-  // Decides about a new connection; what is not admitted is counted, and logged now and then. `client`: its network.
+  // Admits or rejects a new connection from `client` (see client_network()). Rejections are counted and logged at a
+  // limited rate.
   Admission admit(const std::string& client);
-  // An admitted connection has ended.
+  // Releases the quota of an admitted connection that has ended.
   void leave(const std::string& client);
-  // The same for a request of an admitted connection. Costs nothing unless Limits::files is set.
+  // Like admit() and leave(), for one request on an admitted connection. These do nothing unless Limits::files is set.
   Admission admit_request(const std::string& client);
   void leave_request(const std::string& client);
 
  private:
   struct Decision {
     Admission admission = Admission::admitted;
-    std::string_view of;  // what there are too many of
+    std::string_view resource;  // The name of the exhausted resource.
     std::size_t limit = 0;
   };
-  // With clients_lock_ held.
-  Decision take_connection(const std::string& client);
-  Decision take_file(const std::string& client);
-  void give_back_file(const std::string& client);
-  // Counts and logs a refusal. clients_lock_ must not be held.
-  Admission note(Decision decision, const std::string& client);
+  Decision take_connection(const std::string& client) HANSA_REQUIRES(clients_lock_);
+  Decision take_file(const std::string& client) HANSA_REQUIRES(clients_lock_);
+  void release_file(const std::string& client) HANSA_REQUIRES(clients_lock_);
+  // Counts and logs the decision if it is a rejection. REQUIRES: clients_lock_ is not held.
+  Admission record(Decision decision, const std::string& client);
 
-  Mutex clients_lock_;  // taken once at each end of a connection, and of a request if files are counted
-  PerClientQuota clients_;           // connections that are open
-  PerClientQuota files_;
-  std::size_t files_taken_ = 0;  // also where clients have no shares
-  io::LogRateLimiter server_full_pace_;
-  io::LogRateLimiter client_full_pace_;
+  // Taken at the start and end of each connection, and of each request if files are counted.
+  Mutex clients_lock_;
+  PerClientQuota clients_ HANSA_GUARDED_BY(clients_lock_);  // Open connections.
+  PerClientQuota files_ HANSA_GUARDED_BY(clients_lock_);
+  std::size_t files_taken_ HANSA_GUARDED_BY(clients_lock_) = 0;  // Counted even without a per-client limit.
+  io::LogRateLimiter server_full_log_ HANSA_GUARDED_BY(clients_lock_);
+  io::LogRateLimiter client_full_log_ HANSA_GUARDED_BY(clients_lock_);
 };
 
-// Thread rule: its loop's thread only, but for `open`.
-class LoopState final : public Pulse {
+// Thread safety: use only on the loop's thread, except for `open`.
+class LoopState final : public LoopContext {
  public:
   LoopState(ServerState& server, io::asio::Loop& loop, io::Executor& executor);
 
   ServerState& server;
   io::TaskScope acceptors;
   io::TaskScope connections;
-  std::atomic<std::size_t> open = 0;  // connections handed to this loop and not ended, without refusals
-  std::size_t refusals = 0;           // refused ones that are still being told
+  std::atomic<std::size_t> open = 0;  // Admitted connections on this loop that have not ended.
+  std::size_t refusals = 0;           // Rejected connections that are still being sent their error response.
   bool draining = false;
 
   using Sessions = std::list<Session*>;
   Sessions::iterator enter_session(Session& session) { return sessions_.insert(sessions_.end(), &session); }
-  void leave_session(Sessions::iterator member) { sessions_.erase(member); }
+  void leave_session(Sessions::iterator entry) { sessions_.erase(entry); }
   // Wakes the idle connections, so that they notice `draining`.
   void wake_idle();
 
-  // The value of the Date field, made once per second.
+  // Returns the value of the Date field, which is formatted at most once per second.
   std::string_view date();
 
  private:

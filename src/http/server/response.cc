@@ -24,13 +24,9 @@ struct Length {
   }
 };
 
-bool is_servers_business(std::string_view name) {
+bool is_set_by_server(std::string_view name) {
   return same_name(name, "Content-Length") || same_name(name, "Transfer-Encoding") || same_name(name, "Connection") ||
          same_name(name, "Date");
-}
-
-bool breaks_line(std::string_view text) {
-  return text.find_first_of(std::string_view("\r\n\0", 3)) != std::string_view::npos;
 }
 
 void append_number(std::string& out, std::uint64_t number) {
@@ -41,7 +37,7 @@ void append_number(std::string& out, std::uint64_t number) {
 
 }  // namespace
 
-BodyPlan plan_body(const Response& response, const AnswerFacts& facts) {
+BodyPlan plan_body(const Response& response, const ResponseContext& facts) {
   const bool never = response.status < 200 || response.status == 204 || response.status == 304;
   if (never) return {};
   const auto length = std::visit(Length{}, response.body);
@@ -50,7 +46,7 @@ BodyPlan plan_body(const Response& response, const AnswerFacts& facts) {
   return {.send = true, .length = std::nullopt, .chunked = !facts.http10, .until_close = facts.http10};
 }
 
-Result<std::string> make_head(const Response& response, const BodyPlan& plan, const AnswerFacts& facts,
+Result<std::string> make_head(const Response& response, const BodyPlan& plan, const ResponseContext& facts,
                               std::string_view date) {
   constexpr std::size_t usual_head_bytes = 512;
   std::string head;
@@ -63,9 +59,9 @@ Result<std::string> make_head(const Response& response, const BodyPlan& plan, co
   head += date;
   head += "\r\n";
   for (const auto& [name, value] : response.headers.fields()) {
-    if (is_servers_business(name)) continue;
-    if (name.empty() || name.find_first_of(": \t") != std::string::npos || breaks_line(name) || breaks_line(value)) {
-      return make_error(ErrorCode::internal, "a response header field holds a line break or has no valid name");
+    if (is_set_by_server(name)) continue;
+    if (!is_valid_field(name, value)) {
+      return make_error(ErrorCode::internal, "a response header field contains a line break or has an invalid name");
     }
     head += name;
     head += ": ";

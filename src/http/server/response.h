@@ -1,39 +1,39 @@
-// Writing a response: one writev for a head with its string body, sendfile for files.
+// Writes responses. A head and an in-memory body are sent in one system call, and files with sendfile.
 #pragma once
 
-#include "http/transport/channel.h"
 #include "http/protocol/head.h"
-#include "http/server/loop_state.h"
 #include "http/protocol/message.h"
+#include "http/server/loop_state.h"
+#include "http/transport/channel.h"
 
 namespace hansa::http {
 
-inline constexpr std::uint64_t file_piece = 512 * KiB;  // sent between two turns of other connections' work
+inline constexpr std::uint64_t file_piece = 512 * KiB;  // Files are sent in pieces of at most this size.
 
-// What decides about the framing beside the Response.
-struct AnswerFacts {
-  bool head = false;  // answers HEAD
+// Properties of the request and connection that affect how a response is framed.
+struct ResponseContext {
+  bool head = false;  // The request was HEAD.
   bool http10 = false;
-  bool close = false;  // the connection closes afterwards
+  bool close = false;  // The connection closes after the response.
 };
 
-// Pure: how the body is framed.
+// Describes how a response body is framed.
 struct BodyPlan {
   bool send = false;
   std::optional<std::uint64_t> length;  // Content-Length
   bool chunked = false;
-  bool until_close = false;  // the body ends with the connection (HTTP/1.0)
+  bool until_close = false;  // Closing the connection ends the body (HTTP/1.0).
 };
-BodyPlan plan_body(const Response& response, const AnswerFacts& facts);
+BodyPlan plan_body(const Response& response, const ResponseContext& facts);
 
-// Pure: status line and fields. ErrorCode::internal: a field of the handler would break the format.
-Result<std::string> make_head(const Response& response, const BodyPlan& plan, const AnswerFacts& facts,
+// Formats the status line and header fields. Fails with ErrorCode::internal if the handler set an invalid field.
+Result<std::string> make_head(const Response& response, const BodyPlan& plan, const ResponseContext& facts,
                               std::string_view date);
 
-// A plain-text answer of the server's own.
+// Builds a plain-text error response.
 Response text_response(int status, std::string_view message);
 
-// Sends all of it. After an error the connection must be cut: part of the response may have left.
-io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response& response, AnswerFacts facts);
+// Sends the whole response. After an error the caller must reset the connection, because part of it may have been sent.
+io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response& response, ResponseContext facts);
 
 }  // namespace hansa::http

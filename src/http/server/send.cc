@@ -1,4 +1,4 @@
-// The moving of response bytes: see response.h.
+// Implements send_response() from response.h.
 #include <fcntl.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -8,8 +8,8 @@
 #include <cerrno>
 #include <vector>
 
-#include "http/transport/outgoing.h"
 #include "http/server/response.h"
+#include "http/transport/outgoing.h"
 #include "io/wait.h"
 
 namespace hansa::http {
@@ -17,7 +17,7 @@ namespace {
 
 using Sent = Result<void>;
 
-// The first piece ends at a multiple of file_piece, so that the next ones begin at one.
+// Returns the length of the piece at `offset`. Pieces end at multiples of file_piece.
 std::uint64_t piece_at(std::uint64_t offset, std::uint64_t left) {
   return std::min(left, file_piece - offset % file_piece);
 }
@@ -27,7 +27,7 @@ std::uint64_t first_piece(const FileBody& file) {
   return file.first_piece == 0 ? length : std::min(length, file.first_piece);
 }
 
-// Is the last page of the piece in memory? One cheap call; where the file system cannot tell, yes.
+// Returns true if the last page of the range is in the page cache, or if the file system cannot tell.
 bool is_cached(int file, std::uint64_t offset, std::uint64_t length) {
   std::byte last{};
   const iovec place{&last, 1};
@@ -35,7 +35,7 @@ bool is_cached(int file, std::uint64_t offset, std::uint64_t length) {
   return ::preadv2(file, &place, 1, at, RWF_NOWAIT) >= 0 || errno != EAGAIN;
 }
 
-// Brings a piece into the page cache on a thread that may block, so that sendfile does not stop the loop.
+// Loads a range into the page cache on the disk pool, so that sendfile does not block the loop.
 io::Task<void> warm(int file, std::uint64_t offset, std::uint64_t length) {
   if (is_cached(file, offset, length)) co_return;
   auto read = [file, offset, length] {
@@ -49,28 +49,29 @@ io::Task<void> warm(int file, std::uint64_t offset, std::uint64_t length) {
 }
 
 Error short_file() {
-  return make_error(ErrorCode::corrupt, Subject::file, "a file ended before the length that was promised");
+  return make_error(ErrorCode::corrupt, Subject::file, "the file is shorter than the declared response length");
 }
 
-// For TLS in user space: copies what the socket takes at once. The rest is read again after the wait, from the page
-// cache, so that a client which does not read its answer holds no buffer. OpenSSL, which has begun a record of it, is
-// given the same bytes again, as it demands. `bytes` count also where the step would block.
+// Sends as much of a file range as the socket accepts, for TLS in user space. The rest is read again from the page
+// cache after the wait, so a client that stops reading pins no buffer. This also passes OpenSSL the same bytes again,
+// which it requires after a partial record. The returned `bytes` is valid even if the step would block.
 Result<Step> copy_some(Channel& channel, int file, std::uint64_t offset, std::uint64_t length) {
-  const Bytes buffer = channel.loop.scratch();
+  const Bytes buffer = channel.loop.buffers.scratch();
   const std::size_t wanted = std::min<std::uint64_t>(buffer.size(), length);
   ssize_t bytes = 0;
   do {
     bytes = ::pread(file, buffer.data(), wanted, static_cast<off_t>(offset));
   } while (bytes < 0 && errno == EINTR);
   if (bytes == 0) return short_file();
-  if (bytes < 0) return errno_error(errno, "a file cannot be read for a response");
+  if (bytes < 0) return errno_error(errno, "failed to read a file for a response");
   Step all{.kind = Step::Kind::moved};
   while (all.kind == Step::Kind::moved && all.bytes < static_cast<std::size_t>(bytes)) {
     const iovec rest{buffer.data() + all.bytes, static_cast<std::size_t>(bytes) - all.bytes};
     const Step step = channel.stream.write({&rest, 1}, false);
     all = {.kind = step.kind, .bytes = all.bytes + step.bytes, .error = step.error};
   }
-  if (all.kind == Step::Kind::end) all.kind = Step::Kind::failed;  // the client's end, not the file's
+  // Here `end` means that the client closed, not that the file ended.
+  if (all.kind == Step::Kind::end) all.kind = Step::Kind::failed;
   return all;
 }
 
@@ -89,13 +90,13 @@ io::Task<Sent> send_piece(Channel& channel, int file, std::uint64_t offset, std:
     if (step.kind == Step::Kind::moved) continue;
     if (step.kind == Step::Kind::end) co_return short_file();
     if (!step.would_block()) co_return step_error(step, "the response");
-    const Wake wake = co_await channel.wait(step, channel.loop.deadline(channel.limits().transfer_timeout));
+    const Wake wake = co_await channel.wait(step, channel.loop.idle_timer.deadline(channel.limits().transfer_timeout));
     if (wake != Wake::ready) co_return wake_error(wake, "the response");
   }
   co_return Sent{};
 }
 
-// `prepared`: prepare() was awaited for the first piece already.
+// `prepared` is true if prepare() has already run for the first piece.
 io::Task<Sent> send_file(Channel& channel, const FileBody& file, bool prepared) {
   Turn turn;
   std::uint64_t offset = file.offset;
@@ -118,13 +119,13 @@ io::Task<Sent> send_file(Channel& channel, const FileBody& file, bool prepared) 
 
 io::Task<Sent> send_stream(Channel& channel, const StreamBody& stream, const BodyPlan& plan) {
   HANSA_ASSERT(stream.source != nullptr, "a streamed body has a source");
-  OutgoingBody body{.what = "the response", .length = plan.length, .chunked = plan.chunked, .enough = nullptr};
+  OutgoingBody body{.what = "the response", .length = plan.length, .chunked = plan.chunked, .should_stop = nullptr};
   auto end = co_await send_source(channel, stream.source, std::move(body));
   if (end.error) co_return std::move(*end.error);
   co_return Sent{};
 }
 
-// The head and a body in memory: one call of the kernel, with TLS one record if they are small.
+// Sends the head and an in-memory body in one system call. With TLS, small ones share one record.
 io::Task<Sent> send_text(Channel& channel, std::string& head, std::string_view body) {
   constexpr std::size_t one_record = 16 * KiB;
   const std::size_t payload = body.size();
@@ -150,7 +151,7 @@ io::Task<Sent> send_parts(Channel& channel, const std::vector<std::variant<std::
   co_return Sent{};
 }
 
-// Awaited before the head leaves: bytes known to be bad are answered 503 instead.
+// Prepares the first piece before the head is sent, so that bad data can still be reported as 503.
 io::Task<Result<bool>> prepare_first(const Response& response, const BodyPlan& plan) {
   const auto* file = std::get_if<FileBody>(&response.body);
   if (!plan.send || file == nullptr || !file->prepare) co_return false;
@@ -161,15 +162,15 @@ io::Task<Result<bool>> prepare_first(const Response& response, const BodyPlan& p
 
 }  // namespace
 
-io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response& response, AnswerFacts facts) {
+io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response& response, ResponseContext facts) {
   BodyPlan plan = plan_body(response, facts);
   auto prepared = co_await prepare_first(response, plan);
   auto head = make_head(response, plan, facts, loop.date());
   if (!prepared || !head) {
     const Error& error = prepared ? head.error() : prepared.error();
-    loop.server.log.error("a response could not be sent", {{"error", describe(error)}});
+    loop.server.log.error("failed to prepare a response", {{"error", describe(error)}});
     response =
-        text_response(prepared ? 500 : 503, prepared ? "the answer is malformed" : "the content cannot be read now");
+        text_response(prepared ? 500 : 503, prepared ? "the response is malformed" : "the content cannot be read now");
     plan = plan_body(response, facts);
     head = make_head(response, plan, facts, loop.date());
   }
@@ -178,7 +179,8 @@ io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response
   if (const auto* shared = std::get_if<std::shared_ptr<const std::string>>(&response.body)) {
     co_return co_await send_text(channel, *head, **shared);
   }
-  const bool more = !std::holds_alternative<StreamBody>(response.body);  // a stream may take its time
+  // Flush the head before a stream, whose data may be slow to arrive.
+  const bool more = !std::holds_alternative<StreamBody>(response.body);
   HANSA_CO_CHECK(co_await channel.send(as_bytes(*head), {}, more));
   if (const auto* file = std::get_if<FileBody>(&response.body)) co_return co_await send_file(channel, *file, *prepared);
   if (const auto* stream = std::get_if<StreamBody>(&response.body)) {

@@ -3,15 +3,15 @@
 #include <pthread.h>
 #include <signal.h>
 
+#include "base/mutex.h"
 #include "http/server/acceptor.h"
 #include "http/server/listener.h"
 #include "http/server/loop_state.h"
-#include "base/mutex.h"
 
 namespace hansa::http {
 namespace {
 
-// sendfile and OpenSSL's writes to a connection that the peer has reset raise SIGPIPE, which no flag prevents.
+// sendfile and OpenSSL raise SIGPIPE when they write to a reset connection, and no flag prevents that.
 void block_sigpipe() {
   sigset_t signals;
   ::sigemptyset(&signals);
@@ -29,12 +29,12 @@ io::Task<void> begin_drain(LoopState& loop) {
   co_return;
 }
 
-// Waits for the connections to end by themselves; after `limit` they are cancelled.
+// Waits for the connections to end, and cancels those that remain after `limit`.
 io::Task<void> finish_drain(LoopState& loop, io::Duration limit) {
   const io::TimerId timer = loop.executor.start_timer(limit, [&loop] { loop.connections.cancel(); });
   co_await loop.connections.join();
   loop.executor.cancel_timer(timer);
-  loop.stop_sweeping();
+  loop.idle_timer.stop();
 }
 
 class RealServer final : public Server {
@@ -49,10 +49,13 @@ class RealServer final : public Server {
 
   Result<void> start() {
     if (state_.options.tls) {
-      HANSA_TRY(state_.tls, TlsContext::load(*state_.options.tls));
+      HANSA_TRY(auto context, TlsContext::load(*state_.options.tls));
+      const MutexLock lock(state_.tls_lock);
+      state_.tls = std::move(context);
     }
     HANSA_TRY(Listeners listeners, open_listeners(state_.options.address, state_.options.port, state_.loops.size()));
     port_ = listeners.port;
+    const MutexLock lock(stop_lock_);
     running_ = true;
     for (std::size_t i = 0; i < state_.loops.size(); ++i) {
       LoopState& loop = *state_.loops[i];
@@ -79,7 +82,7 @@ class RealServer final : public Server {
   void stop() override {
     const MutexLock lock(stop_lock_);
     if (!std::exchange(running_, false)) return;
-    // Loop by loop and step by step: an acceptor may still hand a connection to a loop that has stopped accepting.
+    // Finish each phase on all loops before the next, because an acceptor can assign a connection to any loop.
     for (auto& loop : state_.loops) io::asio::run_and_wait(loop->executor, stop_accepting(*loop));
     for (auto& loop : state_.loops) io::asio::run_and_wait(loop->executor, begin_drain(*loop));
     const io::MonotonicTime began = state_.clock->monotonic();
@@ -101,7 +104,7 @@ class RealServer final : public Server {
   ServerState state_;
   std::uint16_t port_ = 0;
   Mutex stop_lock_;
-  bool running_ = false;
+  bool running_ HANSA_GUARDED_BY(stop_lock_) = false;
 };
 
 }  // namespace

@@ -11,7 +11,7 @@ namespace hansa::http::test {
 namespace {
 
 TEST(Server, AnswersAndKeepsTheConnection) {
-  Running running(echo);
+  TestServer running(echo);
   Client client(running.port());
   const Answer first = client.get("/a?b=c");
   EXPECT_EQ(first.status, 200);
@@ -26,7 +26,7 @@ TEST(Server, AnswersAndKeepsTheConnection) {
 }
 
 TEST(Server, AnswersPipelinedRequestsInOrder) {
-  Running running(echo);
+  TestServer running(echo);
   Client client(running.port());
   std::string requests;
   for (int i = 0; i < 100; ++i) {
@@ -36,15 +36,15 @@ TEST(Server, AnswersPipelinedRequestsInOrder) {
   for (int i = 0; i < 100; ++i) ASSERT_EQ(client.answer().body, "POST /" + std::to_string(i) + " 2:ab");
 }
 
-TEST(Server, TakesAHeadByteByByte) {
-  Running running(echo);
+TEST(Server, AcceptsHeadByteByByte) {
+  TestServer running(echo);
   Client client(running.port());
   for (const char c : std::string("GET /slow HTTP/1.1\r\nHost: x\r\n\r\n")) client.send({&c, 1});
   EXPECT_EQ(client.answer().body, "GET /slow 0:");
 }
 
-TEST(Server, TakesAHeadOfTheLargestSize) {
-  Running running(echo);
+TEST(Server, AcceptsHeadUpToSizeLimit) {
+  TestServer running(echo);
   Client client(running.port());
   const std::string field = "A: " + std::string(60'000, 'a') + "\r\n";
   EXPECT_EQ(client.ask("GET / HTTP/1.1\r\nHost: x\r\n" + field + "\r\n").status, 200);
@@ -54,7 +54,7 @@ TEST(Server, TakesAHeadOfTheLargestSize) {
 }
 
 TEST(Server, RefusesBadRequestsInTextAndCloses) {
-  Running running(echo);
+  TestServer running(echo);
   Client client(running.port());
   const Answer answer = client.ask(
       "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\nGET /evil");
@@ -65,7 +65,7 @@ TEST(Server, RefusesBadRequestsInTextAndCloses) {
 }
 
 TEST(Server, HeadAndEmptyStatusesHaveNoBody) {
-  Running running([](Request& request) -> io::Task<Response> {
+  TestServer running([](Request& request) -> io::Task<Response> {
     Response response;
     response.status = std::stoi(request.segments[0]);
     response.body = "hello";
@@ -83,7 +83,7 @@ TEST(Server, HeadAndEmptyStatusesHaveNoBody) {
 }
 
 TEST(Server, ClosesWhenTheClientOrTheHandlerWantsIt) {
-  Running running([](Request& request) -> io::Task<Response> {
+  TestServer running([](Request& request) -> io::Task<Response> {
     Response response;
     response.close = request.target == "/close";
     co_return response;
@@ -91,9 +91,9 @@ TEST(Server, ClosesWhenTheClientOrTheHandlerWantsIt) {
   Client asked(running.port());
   EXPECT_EQ(asked.ask("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").field("Connection"), "close");
   EXPECT_TRUE(asked.closed());
-  Client told(running.port());
-  EXPECT_EQ(told.get("/close").field("Connection"), "close");
-  EXPECT_TRUE(told.closed());
+  Client closed_by_handler(running.port());
+  EXPECT_EQ(closed_by_handler.get("/close").field("Connection"), "close");
+  EXPECT_TRUE(closed_by_handler.closed());
   Client old(running.port());
   EXPECT_EQ(old.ask("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n").field("Connection"), "keep-alive");
   EXPECT_EQ(old.ask("GET / HTTP/1.0\r\n\r\n").field("Connection"), "close");
@@ -101,17 +101,17 @@ TEST(Server, ClosesWhenTheClientOrTheHandlerWantsIt) {
 }
 
 TEST(Server, AHandlerThatThrowsIsAnswered500) {
-  Running running([](Request&) -> io::Task<Response> {
+  TestServer running([](Request&) -> io::Task<Response> {
     throw std::runtime_error("bug");
     co_return Response{};
   });
   Client client(running.port());
   EXPECT_EQ(client.get("/").status, 500);
-  EXPECT_EQ(client.get("/").status, 500);  // and the connection lives
+  EXPECT_EQ(client.get("/").status, 500);  // The connection is still usable.
 }
 
-TEST(Server, TellsTheHandlerWhoAsks) {
-  Running running([](Request& request) -> io::Task<Response> {
+TEST(Server, PassesClientAddressToHandler) {
+  TestServer running([](Request& request) -> io::Task<Response> {
     Response response;
     response.body = request.connection.client + (request.connection.client_port != 0 ? " port" : "") +
                     (request.connection.tls ? " tls" : " plain");
@@ -121,8 +121,8 @@ TEST(Server, TellsTheHandlerWhoAsks) {
   EXPECT_EQ(client.get("/").body, "127.0.0.1 port plain");
 }
 
-TEST(Listen, APortInUseIsAnErrorThatSaysWhatToDo) {
-  Running running(echo);
+TEST(Listen, PortInUseErrorSuggestsFix) {
+  TestServer running(echo);
   NullLogger log;
   ServerOptions options;
   options.port = running.port();
@@ -155,7 +155,7 @@ TEST(Listen, TakesAddressesOfBothFamiliesAndNames) {
     ServerOptions options;
     options.address = address;
     auto server = listen(loops, options, echo, log);
-    if (!server && std::string(address) == "::") continue;  // a machine without IPv6
+    if (!server && std::string(address) == "::") continue;  // The machine has no IPv6.
     ASSERT_TRUE(server) << describe(server.error());
     Client client((*server)->port());
     EXPECT_EQ(client.get("/").status, 200) << address;
@@ -170,7 +170,7 @@ TEST(Listen, TakesAddressesOfBothFamiliesAndNames) {
 }
 
 TEST(Listen, ConnectionsAreSpreadOverTheLoops) {
-  Running running([](Request&) -> io::Task<Response> {
+  TestServer running([](Request&) -> io::Task<Response> {
     Response response;
     response.body = std::to_string(std::hash<std::thread::id>{}(std::this_thread::get_id()));
     co_return response;

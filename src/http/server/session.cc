@@ -9,26 +9,25 @@ namespace hansa::http {
 namespace {
 
 constexpr std::byte tls_handshake_record{0x16};
-constexpr std::uint32_t most_in_a_row = 16;  // pipelined requests before other connections get their turn
-constexpr std::size_t empty_head = 2;        // CR LF before a request line, which is tolerated (RFC 9112, 2.2)
-constexpr int most_empty_heads = 4;
+constexpr std::uint32_t max_pipelined = 16;  // Pipelined requests to serve before yielding to other connections.
+constexpr std::size_t empty_head = 2;  // Length of a CRLF before the request line, which is tolerated (RFC 9112, 2.2).
+constexpr int max_empty_heads = 4;
 constexpr const char* retry_after_seconds = "1";
 
 Refusal refusal_of(Admission admission) {
   if (admission == Admission::client_full) {
-    return {429,
-            "this client has as many connections as one may have beside the others; close some, or try again later"};
+    return {429, "this client has reached its connection limit; close some connections or try again later"};
   }
-  return {503, "this server has as many connections as it is allowed to; try again later"};
+  return {503, "this server has reached its connection limit; try again later"};
 }
 
-// Gives back what an admitted request has taken.
-class UnderWay {
+// Releases the quota of an admitted request on destruction.
+class RequestQuotaGuard {
  public:
-  UnderWay(ServerState& server, const std::string& client) : server_(server), client_(client) {}
-  ~UnderWay() { server_.leave_request(client_); }
-  UnderWay(const UnderWay&) = delete;
-  UnderWay& operator=(const UnderWay&) = delete;
+  RequestQuotaGuard(ServerState& server, const std::string& client) : server_(server), client_(client) {}
+  ~RequestQuotaGuard() { server_.leave_request(client_); }
+  RequestQuotaGuard(const RequestQuotaGuard&) = delete;
+  RequestQuotaGuard& operator=(const RequestQuotaGuard&) = delete;
 
  private:
   ServerState& server_;
@@ -58,12 +57,12 @@ Session::Session(LoopState& loop, Accepted accepted)
       peer_{.client = std::move(accepted.client), .client_port = accepted.port, .tls = false, .certificate_name = {}},
       network_(std::move(accepted.network)),
       admission_(accepted.admission) {
-  member_ = loop_.enter_session(*this);
+  entry_ = loop_.enter_session(*this);
 }
 
 Session::~Session() {
-  if (end_ == End::cut) channel_.stream.abort();
-  loop_.leave_session(member_);
+  if (end_ == End::reset) channel_.stream.abort();
+  loop_.leave_session(entry_);
 }
 
 void Session::drain() {
@@ -86,7 +85,7 @@ io::Task<void> Session::run() {
 
 io::Task<bool> Session::handshake() {
   Stream& stream = channel_.stream;
-  const Tick deadline = loop_.deadline(channel_.limits().header_timeout);
+  const Tick deadline = loop_.idle_timer.deadline(channel_.limits().header_timeout);
   std::byte first{};
   for (;;) {
     const Step step = stream.peek(first);
@@ -96,21 +95,21 @@ io::Task<bool> Session::handshake() {
     if (wake != Wake::ready) co_return false;
   }
   if (first != tls_handshake_record) {
-    co_await refuse({400, "this port speaks HTTPS; use a URL that begins with https://"});
+    co_await refuse({400, "this port requires HTTPS; use a URL that begins with https://"});
     co_return false;
   }
   const auto context = loop_.server.current_tls();
   const auto started = stream.start_tls(context);
   if (!started) {
-    loop_.server.log.error("a TLS session could not be made", {{"error", describe(started.error())}});
+    loop_.server.log.error("failed to create a TLS session", {{"error", describe(started.error())}});
     co_return false;
   }
   for (;;) {
     const Step step = stream.handshake();
     if (step.kind == Step::Kind::moved) break;
     if (!step.would_block()) {
-      loop_.server.log.debug("TLS handshake failed", {{"client", peer_.client}, {"error", tls_error()}});
-      end_ = End::linger;  // the alert should arrive
+      loop_.server.log.debug("failed to complete a TLS handshake", {{"client", peer_.client}, {"error", tls_error()}});
+      end_ = End::linger;  // Let the client receive the TLS alert.
       co_return false;
     }
     const Wake wake = co_await channel_.wait(step, deadline);
@@ -122,20 +121,21 @@ io::Task<bool> Session::handshake() {
   co_return true;
 }
 
-bool Session::certificate_holds() {
+bool Session::certificate_still_trusted() {
   if (verified_by_ == nullptr) return true;
   auto current = loop_.server.current_tls();
   if (current == verified_by_) return true;
   verified_by_ = std::move(current);
-  return channel_.stream.believed_by(*verified_by_);
+  return channel_.stream.is_trusted_by(*verified_by_);
 }
 
 io::Task<bool> Session::await_request() {
   if (!channel_.input().empty()) {
-    if (++in_a_row_ % most_in_a_row == 0) co_await io::yield();
+    if (++pipelined_ % max_pipelined == 0) co_await io::yield();
     co_return true;
   }
-  // A plain connection has nothing to read most of the time; TLS may hold bytes that the kernel has given it already.
+  // A plain connection usually has no data yet, so wait first. With TLS, read first, because OpenSSL may have buffered
+  // data.
   Step step{.kind = Step::Kind::want_read};
   bool try_first = channel_.stream.tls();
   for (;;) {
@@ -147,15 +147,15 @@ io::Task<bool> Session::await_request() {
     channel_.release();
     const io::Duration idle = channel_.limits().idle_timeout;
     const bool was_draining = loop_.draining;
-    const Tick deadline = loop_.deadline(was_draining ? std::min(idle, drain_grace) : idle);
+    const Tick deadline = loop_.idle_timer.deadline(was_draining ? std::min(idle, drain_grace) : idle);
     idle_ = true;
     const Wake wake = co_await channel_.wait(step, deadline);
     idle_ = false;
-    in_a_row_ = 0;
+    pipelined_ = 0;
     if (wake == Wake::timeout) co_return false;
     if (wake == Wake::cancelled && (was_draining || !loop_.draining)) co_return false;
     if (wake == Wake::cancelled && answered_ > 0) {
-      // The drain begins; a request that has arrived already is still answered.
+      // The drain has started. Still serve a request that has already arrived.
       step = channel_.fill();
       co_return step.kind == Step::Kind::moved;
     }
@@ -166,7 +166,7 @@ io::Task<bool> Session::await_request() {
 io::Task<std::expected<Head, Refusal>> Session::read_head(Request& request) {
   const Limits& limits = channel_.limits();
   const HeadLimits head_limits{.bytes = limits.header_bytes, .fields = limits.header_fields};
-  const Tick deadline = loop_.deadline(limits.header_timeout);
+  const Tick deadline = loop_.idle_timer.deadline(limits.header_timeout);
   HeadScanner scanner(head_limits);
   int empty_heads = 0;
   for (;;) {
@@ -178,7 +178,7 @@ io::Task<std::expected<Head, Refusal>> Session::read_head(Request& request) {
       co_return head;
     }
     if (*length == empty_head) {
-      if (++empty_heads > most_empty_heads) co_return std::unexpected(Refusal{400, "empty lines instead of a request"});
+      if (++empty_heads > max_empty_heads) co_return std::unexpected(Refusal{400, "empty lines instead of a request"});
       channel_.consume(*length);
       scanner = HeadScanner(head_limits);
       continue;
@@ -205,7 +205,8 @@ io::Task<Response> Session::call_handler(Request& request) {
   } catch (...) {
     failure = "an exception of unknown type";
   }
-  loop_.server.log.error("a request handler failed", {{"path", request.path()}, {"error", failure}});
+  loop_.server.log.error("failed to handle a request because the handler threw an exception",
+                         {{"path", request.path()}, {"error", failure}});
   co_return text_response(500, "the request could not be handled because of a bug");
 }
 
@@ -216,62 +217,63 @@ io::Task<bool> Session::exchange() {
     if (head.error().status != 0) co_await refuse(head.error());
     co_return false;
   }
-  if (!certificate_holds()) co_return false;  // as if it had been idle for too long: a new one is refused
+  // Close as if idle. The client reconnects, and that handshake fails.
+  if (!certificate_still_trusted()) co_return false;
   if (const Admission admission = loop_.server.admit_request(network_); admission != Admission::admitted) {
     co_await refuse(refusal_of(admission));
     co_return false;
   }
-  const UnderWay under_way(loop_.server, network_);
+  const RequestQuotaGuard quota_guard(loop_.server, network_);
   request.connection = peer_;
   IncomingBody body(channel_, {.what = "the request body",
                                .length = request.content_length.value_or(0),
                                .chunked = request.chunked,
                                .until_close = false,
                                .expects_continue = head->expect_continue,
-                               .least_progress = channel_.limits().least_progress});
+                               .min_progress = channel_.limits().min_progress});
   request.body = &body;
   Response response = co_await call_handler(request);
 
   const std::size_t limit = channel_.limits().drain_body;
   const bool keep = head->keep_alive && !response.close && !loop_.draining && body.worth_draining(limit);
-  const AnswerFacts facts{.head = request.method == Method::head, .http10 = head->http10, .close = !keep};
+  const ResponseContext facts{.head = request.method == Method::head, .http10 = head->http10, .close = !keep};
   const bool closes = !keep || plan_body(response, facts).until_close;
   const auto sent = co_await send_response(loop_, channel_, response, facts);
   if (!sent) {
-    loop_.server.log.debug("a response was cut", {{"path", request.path()}, {"error", describe(sent.error())}});
-    end_ = End::cut;
+    loop_.server.log.debug("failed to send a response", {{"path", request.path()}, {"error", describe(sent.error())}});
+    end_ = End::reset;
     co_return false;
   }
   ++answered_;
   if (!closes && body.finished()) co_return true;
-  // While the rest of the body is waited for, nothing is held for a client that may never send it.
+  // Free both before waiting for the rest of the body, which the client may never send.
   response = Response{};
   request = Request{};
-  const bool in_step = !closes && co_await body.drain(limit);
-  if (!in_step) end_ = End::linger;
-  co_return in_step;
+  const bool reusable = !closes && co_await body.drain(limit);
+  if (!reusable) end_ = End::linger;
+  co_return reusable;
 }
 
 io::Task<void> Session::refuse(Refusal refusal) {
   Response response = text_response(refusal.status, refusal.message);
   if (refusal.status == 429 || refusal.status == 503) response.headers.add("Retry-After", retry_after_seconds);
   const auto sent = co_await send_response(loop_, channel_, response, {.close = true});
-  end_ = sent ? End::linger : End::cut;
+  end_ = sent ? End::linger : End::reset;
 }
 
 io::Task<void> Session::linger() {
   channel_.release();
   Stream& stream = channel_.stream;
   stream.shutdown();
-  const Tick last = loop_.deadline(channel_.limits().idle_timeout);
-  std::uint64_t thrown = 0;
-  while (thrown < linger_bytes && loop_.now() <= last) {
+  const Tick last = loop_.idle_timer.deadline(channel_.limits().idle_timeout);
+  std::uint64_t discarded = 0;
+  while (discarded < linger_bytes && loop_.idle_timer.now() <= last) {
     const Step step = stream.discard();
-    thrown += step.bytes;
+    discarded += step.bytes;
     if (step.kind == Step::Kind::moved) continue;
     if (!step.would_block()) co_return;
-    const io::Duration patience = loop_.draining ? drain_grace : linger_timeout;
-    const Wake wake = co_await channel_.wait(step, std::min(last, loop_.deadline(patience)));
+    const io::Duration quiet_timeout = loop_.draining ? drain_grace : linger_timeout;
+    const Wake wake = co_await channel_.wait(step, std::min(last, loop_.idle_timer.deadline(quiet_timeout)));
     if (wake != Wake::ready) co_return;
   }
 }

@@ -1,30 +1,31 @@
-// Session: one client's connection from the accept to the close. Thread rule: its loop's thread only.
+// A Session serves one client connection from accept to close. Use it only on its loop's thread.
 #pragma once
 
-#include "http/transport/body.h"
-#include "http/transport/channel.h"
 #include "http/protocol/head.h"
 #include "http/server/loop_state.h"
+#include "http/transport/body.h"
+#include "http/transport/channel.h"
 
 namespace hansa::http {
 
-// A request that begins within this time after stop() is still answered on a connection that had none before.
+// After stop(), a connection that has not yet made a request has this long to start one.
 inline constexpr io::Duration drain_grace = std::chrono::seconds(1);
-// How long a connection that the server closes may take to notice: without a byte, and in bytes thrown away. In all it
-// may take as long as an idle one may stay: some clients read the answer only after their last byte, over slow links.
+// Before closing a connection, the server discards input so that the client can read the response. It stops after
+// linger_timeout without data, after linger_bytes, or after Limits::idle_timeout in total. The total is long because
+// some clients read the response only after sending their whole body over a slow link.
 inline constexpr io::Duration linger_timeout = std::chrono::seconds(2);
 inline constexpr std::uint64_t linger_bytes = 64 * MiB;
 
-// What the acceptor knows of a new connection.
+// A newly accepted connection.
 struct Accepted {
   int descriptor = -1;
   std::string client;
-  std::string network;  // that the limit of one client counts
+  std::string network;  // The key for per-client limits. See client_network().
   std::uint16_t port = 0;
-  Admission admission = Admission::admitted;  // else it is only told so
+  Admission admission = Admission::admitted;  // A connection that is not admitted only gets an error response.
 };
 
-// The whole life of a connection, to be spawned. Gives back its place in the loop's counts.
+// Serves a connection until it closes, then releases its quota. Meant to be spawned.
 io::Task<void> serve_session(LoopState& loop, Accepted accepted);
 
 class Session {
@@ -35,23 +36,23 @@ class Session {
   Session& operator=(const Session&) = delete;
 
   io::Task<void> run();
-  // The server drains: an idle connection wakes up.
+  // Wakes the session if it is idle, so that it notices that the server is draining.
   void drain();
 
  private:
   enum class End : std::uint8_t {
-    close,   // nothing is owed to the client
-    linger,  // it may still be sending: let it read the answer first
-    cut,     // the answer is incomplete: reset
+    close,   // Close immediately. The client expects no more data.
+    linger,  // The client may still be sending. Let it read the response before closing.
+    reset,   // The response is incomplete. Reset the connection.
   };
 
-  // TLS handshake; false: there will be no request.
+  // Performs the TLS handshake. Returns false if the connection must end.
   io::Task<bool> handshake();
-  // Waits for the first byte of the next request; false: there will be none.
+  // Waits for the first byte of the next request. Returns false if the connection must end.
   io::Task<bool> await_request();
-  // Whether the client's certificate, if it showed one, names it still: a reload may have withdrawn its authority.
-  bool certificate_holds();
-  // One request and its response; true: another may follow.
+  // Returns false if a TLS reload has removed the CA that issued the client's certificate.
+  bool certificate_still_trusted();
+  // Serves one request. Returns true if the connection can be reused.
   io::Task<bool> exchange();
   io::Task<std::expected<Head, Refusal>> read_head(Request& request);
   io::Task<Response> call_handler(Request& request);
@@ -60,12 +61,12 @@ class Session {
 
   LoopState& loop_;
   Channel channel_;
-  LoopState::Sessions::iterator member_;
+  LoopState::Sessions::iterator entry_;
   Connection peer_;
   std::string network_;
-  std::shared_ptr<TlsContext> verified_by_;  // the certificate behind peer_.certificate_name; null: there is no name
+  std::shared_ptr<TlsContext> verified_by_;  // The context that verified peer_.certificate_name. Null if that is empty.
   std::uint64_t answered_ = 0;
-  std::uint32_t in_a_row_ = 0;  // requests answered without a wait between them
+  std::uint32_t pipelined_ = 0;  // Pipelined requests served without waiting.
   End end_ = End::close;
   Admission admission_;
   bool idle_ = false;

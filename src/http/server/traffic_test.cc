@@ -1,4 +1,4 @@
-// Traffic: what servers and clients count of the bytes that they move.
+// Tests that servers and clients count the body bytes that they transfer.
 #include "io/traffic.h"
 
 #include <fcntl.h>
@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "http/client/client.h"
-#include "http/testing/socket_client.h"
 #include "http/testing/certificates.h"
+#include "http/testing/socket_client.h"
 
 namespace hansa::http::test {
 namespace {
@@ -39,7 +39,7 @@ class Zeros final : public io::ByteSource {
   std::size_t left_;
 };
 
-// Every kind of body; a request's own is read to its end first.
+// Reads the whole request body, then responds with the kind of body that the path selects.
 io::Task<Response> serve(Request& request) {
   std::vector<std::byte> buffer(50'000);
   for (;;) {
@@ -85,15 +85,15 @@ Moved moved(const io::Traffic& traffic) {
 
 class TrafficTest : public testing::TestWithParam<bool> {
  protected:
-  // One request; checks that the client counted the same the other way round. What the server counted.
+  // Sends one request, checks that both sides counted the same bytes, and returns the server's counts.
   Moved exchange(Method method, const std::string& target, std::size_t body = 0, bool chunked = false) {
-    io::Traffic of_server;
-    io::Traffic of_client;
+    io::Traffic server_traffic;
+    io::Traffic client_traffic;
     {
-      Running running(serve, {}, GetParam() ? std::optional(setup.files) : std::nullopt, &of_server);
+      TestServer running(serve, {}, GetParam() ? std::optional(setup.files) : std::nullopt, &server_traffic);
       io::asio::EventLoops loops{1};
       ClientOptions options;
-      options.traffic = &of_client;
+      options.traffic = &client_traffic;
       if (GetParam()) options.tls = ClientTls{.ca = setup.directory / "cert.pem", .certificate = {}, .key = {}};
       auto client = http::Client::make(loops, std::move(options));
       EXPECT_TRUE(client) << describe(client.error());
@@ -105,9 +105,10 @@ class TrafficTest : public testing::TestWithParam<bool> {
       if (body > 0 && !chunked) request.length = body;
       const std::string address = "127.0.0.1:" + std::to_string(running.port());
       io::asio::run_and_wait(loops.executor(0), ask(client->get(), address, std::move(request)));
-    }  // the server has ended its connections, so it has counted everything
-    EXPECT_EQ(moved(of_client), (Moved{.sent = of_server.received(), .received = of_server.sent()})) << target;
-    return moved(of_server);
+    }  // The server has stopped, so its counts are final.
+    EXPECT_EQ(moved(client_traffic), (Moved{.sent = server_traffic.received(), .received = server_traffic.sent()}))
+        << target;
+    return moved(server_traffic);
   }
 
   const TlsDirectory setup;

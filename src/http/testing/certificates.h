@@ -1,4 +1,4 @@
-// For tests: certificates in a temporary directory. Not part of the room's library.
+// Test certificates in a temporary directory.
 #pragma once
 
 #include <openssl/pem.h>
@@ -26,7 +26,7 @@ struct Free {
 using Key = std::unique_ptr<EVP_PKEY, Free>;
 using Certificate = std::unique_ptr<X509, Free>;
 
-// A certificate that may sign others. Signed by itself, and so its own authority, or by `issuer`.
+// A CA certificate and its key. It is self-signed unless `issuer` is given.
 struct Identity {
   Key key{EVP_EC_gen("P-256")};
   Certificate certificate{X509_new()};
@@ -49,7 +49,7 @@ struct Identity {
     BASIC_CONSTRAINTS_free(constraints);
     X509_sign(certificate.get(), issuer == nullptr ? key.get() : issuer->key.get(), EVP_sha256());
   }
-  // SHA-256 of the certificate.
+  // Returns the SHA-256 of the certificate in hexadecimal.
   std::string fingerprint() const {
     std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
     unsigned length = 0;

@@ -1,5 +1,4 @@
-// For tests: a blocking client on plain sockets, which sends exactly the bytes it is told to, and a server around a
-// handler. Not part of the room's library.
+// Test helpers: a blocking socket client that sends exactly the given bytes, and a server that runs a handler.
 #pragma once
 
 #include <arpa/inet.h>
@@ -18,7 +17,7 @@
 
 namespace hansa::http::test {
 
-inline constexpr int patience_ms = 5000;  // longer without an answer is a failure
+inline constexpr int read_timeout_ms = 5000;  // A test fails if the server is silent for longer.
 
 struct Answer {
   int status = 0;
@@ -35,13 +34,14 @@ struct Answer {
 
 class Client {
  public:
-  // `from`: the client's own address, which is one of 127.0.0.0/8.
+  // `from` is the client's source address and must be in 127.0.0.0/8.
   explicit Client(std::uint16_t port, in_addr_t from = INADDR_LOOPBACK)
       : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_addr.s_addr = htonl(from);
-    HANSA_ASSERT(::bind(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0, "loopback has it");
+    HANSA_ASSERT(::bind(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0,
+                 "failed to bind a loopback address");
     address.sin_port = htons(port);
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     connected_ = ::connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
@@ -53,7 +53,7 @@ class Client {
   bool connected() const { return connected_; }
   int descriptor() const { return fd_; }
 
-  // false: the server has closed the connection.
+  // Returns false if the server has closed the connection.
   bool send(std::string_view text) {
     while (!text.empty()) {
       const ssize_t bytes = write_some(text);
@@ -64,19 +64,19 @@ class Client {
   }
   void finish_sending() { ::shutdown(fd_, SHUT_WR); }
 
-  // More bytes into the buffer; false at the end, after an error or after too long a silence.
+  // Reads more bytes into the buffer. Returns false at EOF or on an error.
   bool receive() {
     char bytes[64 * 1024];
     const ssize_t count = read_some(bytes, sizeof bytes);
     if (count > 0) received_.append(bytes, static_cast<std::size_t>(count));
     return count > 0;
   }
-  // Is something there within the time?
+  // Returns true if data or EOF arrives within the given time.
   bool readable(int milliseconds) {
     pollfd entry{.fd = fd_, .events = POLLIN, .revents = 0};
     return !received_.empty() || ::poll(&entry, 1, milliseconds) > 0;
   }
-  // Nothing but the end (or a reset) follows.
+  // Returns true if only EOF or a reset remains.
   bool closed() { return received_.empty() && !receive(); }
   std::string rest() {
     while (receive()) {
@@ -84,7 +84,7 @@ class Client {
     return std::exchange(received_, {});
   }
 
-  // Reads one response; status 0: there was none. `head`: it answers HEAD.
+  // Reads one response. The status is 0 if there was none. Set `head` if the request was HEAD.
   Answer answer(bool head = false) {
     Answer result;
     std::size_t end = 0;
@@ -114,7 +114,7 @@ class Client {
   virtual ssize_t write_some(std::string_view text) { return ::send(fd_, text.data(), text.size(), MSG_NOSIGNAL); }
   virtual ssize_t read_some(char* out, std::size_t size) {
     pollfd entry{.fd = fd_, .events = POLLIN, .revents = 0};
-    HANSA_ASSERT(::poll(&entry, 1, patience_ms) > 0, "the server answers or closes within seconds");
+    HANSA_ASSERT(::poll(&entry, 1, read_timeout_ms) > 0, "the server answers or closes within seconds");
     return ::recv(fd_, out, size, 0);
   }
 
@@ -131,7 +131,7 @@ class Client {
       std::size_t end = 0;
       while ((end = received_.find("\r\n")) == std::string::npos) {
         if (!receive()) {
-          result.status = -1;  // cut
+          result.status = -1;  // The body was truncated.
           return result;
         }
       }
@@ -153,20 +153,20 @@ class Client {
 };
 
 // A server on a free loopback port with two loops.
-class Running {
+class TestServer {
  public:
-  explicit Running(Handler handler, Limits limits = {}, std::optional<TlsFiles> tls = std::nullopt,
-                   io::Traffic* traffic = nullptr)
+  explicit TestServer(Handler handler, Limits limits = {}, std::optional<TlsFiles> tls = std::nullopt,
+                      io::Traffic* traffic = nullptr)
       : loops_(2) {
     ServerOptions options;
     options.limits = limits;
     options.tls = std::move(tls);
     options.traffic = traffic;
     auto server = listen(loops_, options, std::move(handler), log_);
-    HANSA_ASSERT(server.has_value(), "a loopback port can be had");
+    HANSA_ASSERT(server.has_value(), "failed to listen on a loopback port");
     server_ = std::move(*server);
   }
-  ~Running() {
+  ~TestServer() {
     server_.reset();
     loops_.stop();
   }
@@ -180,7 +180,7 @@ class Running {
   std::unique_ptr<Server> server_;
 };
 
-// Answers with what it saw: "GET /a?b 5:hello" (method, target, body length and body).
+// Responds with the method, target, body length and body of the request, such as "GET /a?b 5:hello".
 inline io::Task<Response> echo(Request& request) {
   std::string body;
   std::vector<std::byte> buffer(1000);

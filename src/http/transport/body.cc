@@ -12,8 +12,9 @@ namespace {
 
 constexpr std::string_view continue_line = "HTTP/1.1 100 Continue\r\n\r\n";
 constexpr std::size_t drain_buffer_bytes = 4 * 1024;
-constexpr std::size_t framing_per_turn = 64 * 1024;  // of chunks: many small ones are work for little data
-constexpr int drained_per_turn = 64;                 // buffers: who sends steadily never waits by itself
+// Yield after this much framing, because tiny chunks are expensive to parse.
+constexpr std::size_t framing_per_turn = 64 * 1024;
+constexpr int drained_per_turn = 64;  // Yield after this many buffers, because a fast sender never causes a wait.
 
 }  // namespace
 
@@ -24,12 +25,12 @@ IncomingBody::IncomingBody(Channel& channel, BodyFraming framing)
       until_close_(framing.until_close),
       expects_continue_(framing.expects_continue),
       left_(framing.until_close ? UINT64_MAX : framing.length),
-      least_progress_(framing.least_progress) {}
+      min_progress_(framing.min_progress) {}
 
 bool IncomingBody::worth_draining(std::size_t limit) const {
   if (broken_) return false;
   if (finished()) return true;
-  // Whoever waits for "100 Continue" may send the body now or never: the connection cannot be kept in step.
+  // A client that expects "100 Continue" may or may not send the body, so the start of the next request is unknown.
   return !expects_continue_ && left_ <= limit;
 }
 
@@ -69,7 +70,7 @@ Result<Step> IncomingBody::try_read(Bytes out, std::size_t& got) {
     progress_ += step.bytes;
     channel_.loop.count_received(step.bytes);
     if (chunked_) {
-      decoder_.took(step.bytes);
+      decoder_.consume_data(step.bytes);
     } else {
       left_ -= step.bytes;
     }
@@ -78,15 +79,15 @@ Result<Step> IncomingBody::try_read(Bytes out, std::size_t& got) {
 }
 
 Tick IncomingBody::next_deadline() {
-  if (progress_ >= least_progress_) progress_ = waited_ = 0;
-  return std::min(channel_.loop.deadline(channel_.limits().transfer_timeout) - waited_, last_);
+  if (progress_ >= min_progress_) progress_ = waited_ = 0;
+  return std::min(channel_.loop.idle_timer.deadline(channel_.limits().transfer_timeout) - waited_, last_);
 }
 
 Error IncomingBody::wait_error(Wake wake) const {
   Error error = wake_error(wake, what_);
   if (wake == Wake::timeout && progress_ > 0) {
-    error.message = std::string(what_) + " comes too slowly: " + std::to_string(progress_) +
-                    " bytes within the read time-out, where at least " + std::to_string(least_progress_) + " must";
+    error.message = std::string(what_) + " is arriving too slowly: " + std::to_string(progress_) +
+                    " bytes within the read timeout, but the minimum is " + std::to_string(min_progress_);
   }
   return error;
 }
@@ -99,9 +100,9 @@ io::Task<Result<std::size_t>> IncomingBody::read(Bytes out) {
     co_await io::yield();
   }
   if (std::exchange(expects_continue_, false) && channel_.input().empty()) {
-    auto told = co_await channel_.send(as_bytes(continue_line), {}, false);
-    broken_ = !told;
-    HANSA_CO_CHECK(std::move(told));
+    auto sent = co_await channel_.send(as_bytes(continue_line), {}, false);
+    broken_ = !sent;
+    HANSA_CO_CHECK(std::move(sent));
   }
   std::size_t got = 0;
   for (;;) {
@@ -115,9 +116,9 @@ io::Task<Result<std::size_t>> IncomingBody::read(Bytes out) {
     }
     broken_ = !step->would_block();
     if (broken_) co_return step_error(*step, what_);
-    const Tick began = channel_.loop.now();
+    const Tick began = channel_.loop.idle_timer.now();
     const Wake wake = co_await channel_.wait(*step, next_deadline());
-    waited_ += channel_.loop.now() - began;
+    waited_ += channel_.loop.idle_timer.now() - began;
     broken_ = wake != Wake::ready;
     if (broken_) co_return wait_error(wake);
   }
@@ -126,16 +127,16 @@ io::Task<Result<std::size_t>> IncomingBody::read(Bytes out) {
 io::Task<bool> IncomingBody::drain(std::size_t limit) {
   if (!worth_draining(limit)) co_return false;
   if (finished()) co_return true;
-  last_ = channel_.loop.deadline(channel_.limits().header_timeout);
+  last_ = channel_.loop.idle_timer.deadline(channel_.limits().header_timeout);
   std::vector<std::byte> buffer(drain_buffer_bytes);
   std::size_t drained = 0;
-  int of_turn = 0;
-  while (!finished() && drained <= limit && channel_.loop.now() <= last_) {
-    if (channel_.input().empty()) channel_.release();  // a large head has made it large
+  int reads = 0;
+  while (!finished() && drained <= limit && channel_.loop.idle_timer.now() <= last_) {
+    if (channel_.input().empty()) channel_.release();  // Frees a buffer that a large head has grown.
     const auto bytes = co_await read(buffer);
     if (!bytes) co_return false;
     drained += *bytes;
-    if (++of_turn % drained_per_turn == 0) co_await io::yield();
+    if (++reads % drained_per_turn == 0) co_await io::yield();
   }
   co_return finished();
 }

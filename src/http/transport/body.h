@@ -1,38 +1,38 @@
-// IncomingBody: the bytes of one message's body, from the socket into the reader's buffer. What the head's read took
-// too much is handed out first. See Request::body for its errors. Thread rule: the loop's thread only.
+// IncomingBody reads one message body from the socket into the caller's buffer, starting with any bytes that were
+// buffered along with the head. See Request::body for its errors. Use it only on the loop's thread.
 #pragma once
 
-#include "http/transport/channel.h"
 #include "http/protocol/chunked.h"
+#include "http/transport/channel.h"
 
 namespace hansa::http {
 
-// How the head says that the body is framed.
+// The framing of a body, as declared by its head.
 struct BodyFraming {
-  const char* what = "the body";  // in errors
-  std::uint64_t length = 0;       // unless chunked or until_close
+  const char* what = "the body";  // Names the body in error messages.
+  std::uint64_t length = 0;       // Unused if chunked or until_close is set.
   bool chunked = false;
-  bool until_close = false;        // it ends with the connection
-  bool expects_continue = false;   // the first read sends "100 Continue"
-  std::size_t least_progress = 0;  // Limits::least_progress; 0: every wait has the whole time-out
+  bool until_close = false;       // The body ends when the connection closes.
+  bool expects_continue = false;  // The first read sends "100 Continue".
+  std::size_t min_progress = 0;   // See Limits::min_progress.
 };
 
 class IncomingBody final : public io::ByteSource {
  public:
-  // `channel` outlives it.
+  // `channel` must outlive this object.
   IncomingBody(Channel& channel, BodyFraming framing);
 
   io::Task<Result<std::size_t>> read(Bytes out) override;
 
-  // Everything was read, so the next message follows.
+  // Returns true if the whole body has been read.
   bool finished() const { return !broken_ && left_ == 0 && (!chunked_ || decoder_.finished()); }
-  // Could the rest be thrown away within `limit` bytes? For chunked bodies: perhaps.
+  // Returns true if the rest of the body may fit in `limit` bytes. The size of a chunked body is unknown, so it may.
   bool worth_draining(std::size_t limit) const;
-  // Reads and throws away at most `limit` bytes within the header time-out, however steadily they come; true: finished.
+  // Discards up to about `limit` bytes, for at most Limits::header_timeout in total. Returns true if the body ended.
   io::Task<bool> drain(std::size_t limit);
 
  private:
-  // What can be had without waiting, into `out` from `got` on. `moved`: go on; `end`: the body's end.
+  // Reads what is available without waiting into `out`, starting at `got`, and advances `got`.
   Result<Step> try_read(Bytes out, std::size_t& got);
   Result<Step> try_framing();
   Step take_data(Bytes out);
@@ -46,12 +46,12 @@ class IncomingBody final : public io::ByteSource {
   bool expects_continue_;
   bool broken_ = false;
   std::uint64_t left_;
-  std::size_t least_progress_;
-  std::uint64_t progress_ = 0;  // bytes since the sender got its time anew
-  Tick waited_ = 0;             // for it since then
-  Tick last_ = no_deadline;     // of all waits together
+  std::size_t min_progress_;
+  std::uint64_t progress_ = 0;  // Bytes received since the timeout was last restarted.
+  Tick waited_ = 0;             // Ticks spent waiting since the timeout was last restarted.
+  Tick last_ = no_deadline;     // The overall deadline, set by drain().
   ChunkDecoder decoder_;
-  std::size_t framed_ = 0;  // bytes of framing since others had their turn
+  std::size_t framed_ = 0;  // Framing bytes parsed since the last yield.
 };
 
 }  // namespace hansa::http

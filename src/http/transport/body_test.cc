@@ -12,7 +12,7 @@ namespace {
 
 const std::string put = "PUT /p HTTP/1.1\r\nHost: x\r\n";
 
-// Bytes that differ everywhere, from a fixed seed.
+// Returns deterministic pseudo-random bytes.
 std::string noise(std::size_t size) {
   std::string text(size, '\0');
   std::uint64_t state = 42;
@@ -34,8 +34,8 @@ struct TemporaryFile {
   int fd;
 };
 
-TEST(IncomingBody, OfAKnownLengthArrivesWhole) {
-  Running running(echo);
+TEST(IncomingBody, KnownLengthBodyArrivesIntact) {
+  TestServer running(echo);
   Client client(running.port());
   EXPECT_EQ(client.ask(put + "Content-Length: 5\r\n\r\nhello").body, "PUT /p 5:hello");
   const std::string large = noise(3'000'000);
@@ -46,8 +46,8 @@ TEST(IncomingBody, OfAKnownLengthArrivesWhole) {
   EXPECT_TRUE(answer.body == "PUT /p 3000000:" + large);
 }
 
-TEST(IncomingBody, ChunkedArrivesWholeHoweverItIsCut) {
-  Running running(echo);
+TEST(IncomingBody, ChunkedBodyArrivesIntactInAnySplit) {
+  TestServer running(echo);
   Client client(running.port());
   std::string body;
   std::string text;
@@ -70,7 +70,7 @@ TEST(IncomingBody, ChunkedArrivesWholeHoweverItIsCut) {
 }
 
 TEST(IncomingBody, ABrokenChunkIsInvalidAndEndsTheConnection) {
-  Running running(echo);
+  TestServer running(echo);
   Client client(running.port());
   const Answer answer =
       client.ask(put + "Transfer-Encoding: chunked\r\n\r\n5\r\nhelloGET /evil HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -81,13 +81,13 @@ TEST(IncomingBody, ABrokenChunkIsInvalidAndEndsTheConnection) {
 
 TEST(IncomingBody, WhatFollowsAChunkSizeIsAnExtensionOrAnError) {
   for (const char* good : {"5", "005", "5;a=b", "5 ;a", "5\t;a=\"b c\""}) {
-    Running running(echo);
+    TestServer running(echo);
     Client client(running.port());
     const Answer answer = client.ask(put + "Transfer-Encoding: chunked\r\n\r\n" + good + "\r\nhello\r\n0\r\n\r\n");
     EXPECT_EQ(answer.body, "PUT /p 5:hello") << good;
   }
   for (const char* bad : {"5 ", "5\t", "5 x", "5 0", "5x", "5 \n"}) {
-    Running running(echo);
+    TestServer running(echo);
     Client client(running.port());
     const Answer answer = client.ask(put + "Transfer-Encoding: chunked\r\n\r\n" + bad + "\r\nhello\r\n0\r\n\r\n");
     EXPECT_EQ(answer.status, 400) << bad;
@@ -95,9 +95,9 @@ TEST(IncomingBody, WhatFollowsAChunkSizeIsAnExtensionOrAnError) {
   }
 }
 
-TEST(IncomingBody, OneThatEndsTooEarlyIsAnError) {
+TEST(IncomingBody, TruncatedBodyIsAnError) {
   for (const char* framing : {"Content-Length: 10\r\n\r\nhello", "Transfer-Encoding: chunked\r\n\r\na\r\nhello"}) {
-    Running running(echo);
+    TestServer running(echo);
     Client client(running.port());
     client.send(put + framing);
     client.finish_sending();
@@ -108,12 +108,12 @@ TEST(IncomingBody, OneThatEndsTooEarlyIsAnError) {
 }
 
 TEST(IncomingBody, ContinueIsSentAtTheFirstReadOnly) {
-  Running running(echo);
+  TestServer running(echo);
   Client client(running.port());
   client.send(put + "Expect: 100-continue\r\nContent-Length: 5\r\n\r\n");
   EXPECT_EQ(client.answer().status, 100);
   EXPECT_EQ(client.ask("hello").body, "PUT /p 5:hello");
-  // Whoever sends the body at once needs no invitation.
+  // A client that sends the body immediately gets no "100 Continue".
   EXPECT_EQ(client.ask(put + "Expect: 100-continue\r\nContent-Length: 5\r\n\r\nhello").body, "PUT /p 5:hello");
 }
 
@@ -124,17 +124,17 @@ io::Task<Response> unread(Request&) {
   co_return response;
 }
 
-TEST(IncomingBody, NobodyIsInvitedToSendWhatTheHandlerDoesNotRead) {
-  Running running(unread);
+TEST(IncomingBody, NoContinueIfHandlerDoesNotRead) {
+  TestServer running(unread);
   Client client(running.port());
   const Answer answer = client.ask(put + "Expect: 100-continue\r\nContent-Length: 5\r\n\r\n");
   EXPECT_EQ(answer.status, 401);
-  EXPECT_EQ(answer.field("Connection"), "close");  // the body may follow or not: nobody can tell
+  EXPECT_EQ(answer.field("Connection"), "close");  // The server cannot know whether the body will follow.
   EXPECT_TRUE(client.closed());
 }
 
-TEST(IncomingBody, ASmallUnreadOneIsDrained) {
-  Running running(unread);
+TEST(IncomingBody, SmallUnreadBodyIsDrained) {
+  TestServer running(unread);
   Client client(running.port());
   EXPECT_EQ(client.ask(put + "Content-Length: 5\r\n\r\nhello").status, 401);
   client.send(put + "Content-Length: 500000\r\n\r\n" + noise(500'000));
@@ -144,8 +144,8 @@ TEST(IncomingBody, ASmallUnreadOneIsDrained) {
   EXPECT_EQ(client.get("/").status, 401);
 }
 
-TEST(IncomingBody, ALargeUnreadOneEndsTheConnectionAndTheAnswerStillArrives) {
-  Running running(unread);
+TEST(IncomingBody, LargeUnreadBodyClosesConnectionAfterResponse) {
+  TestServer running(unread);
   Client client(running.port());
   client.send(put + "Content-Length: 20000000\r\n\r\n");
   const std::string body = noise(1'000'000);
@@ -169,17 +169,17 @@ Response file_response(int fd, std::uint64_t offset, std::uint64_t length) {
 TEST(ResponseBody, AFileOf50MiBArrivesIntact) {
   const std::string content = noise(50 * MiB);
   const TemporaryFile file(content);
-  Running running([&](Request&) -> io::Task<Response> { co_return file_response(file.fd, 0, content.size()); });
+  TestServer running([&](Request&) -> io::Task<Response> { co_return file_response(file.fd, 0, content.size()); });
   Client client(running.port());
   EXPECT_TRUE(client.get("/").body == content);
   EXPECT_EQ(client.get("/").status, 200);
 }
 
-TEST(ResponseBody, PreparesEachPieceBeforeItLeaves) {
+TEST(ResponseBody, PreparesEachPieceBeforeSending) {
   const std::string content = noise(2'000'000);
   const TemporaryFile file(content);
   std::vector<std::pair<std::uint64_t, std::uint64_t>> pieces;
-  Running running([&](Request&) -> io::Task<Response> {
+  TestServer running([&](Request&) -> io::Task<Response> {
     Response response = file_response(file.fd, 100'000, 1'500'000);
     std::get<FileBody>(response.body).prepare = [&](std::uint64_t at, std::uint64_t size) -> io::Task<Result<void>> {
       pieces.emplace_back(at, size);
@@ -189,16 +189,16 @@ TEST(ResponseBody, PreparesEachPieceBeforeItLeaves) {
   });
   Client client(running.port());
   EXPECT_TRUE(client.get("/").body == content.substr(100'000, 1'500'000));
-  running.server().stop();  // "pieces" belongs to the loop until here
+  running.server().stop();  // The loop thread may access `pieces` until it stops.
   EXPECT_EQ(pieces, (std::vector<std::pair<std::uint64_t, std::uint64_t>>{
                         {100'000, 424'288}, {524'288, 524'288}, {1'048'576, 524'288}, {1'572'864, 27'136}}));
 }
 
-TEST(ResponseBody, TheFirstPieceMayBeSmallWhereItIsWaitedFor) {
+TEST(ResponseBody, FirstPieceSizeCanBeLimited) {
   const std::string content = noise(2'000'000);
   const TemporaryFile file(content);
   std::vector<std::pair<std::uint64_t, std::uint64_t>> pieces;
-  Running running([&](Request&) -> io::Task<Response> {
+  TestServer running([&](Request&) -> io::Task<Response> {
     Response response = file_response(file.fd, 1000, 600'000);
     auto& body = std::get<FileBody>(response.body);
     body.first_piece = 64 * KiB;
@@ -218,11 +218,11 @@ TEST(ResponseBody, TheFirstPieceMayBeSmallWhereItIsWaitedFor) {
 TEST(ResponseBody, APieceThatFailsIsNeverSent) {
   const std::string content = noise(2'000'000);
   const TemporaryFile file(content);
-  Running running([&](Request& request) -> io::Task<Response> {
+  TestServer running([&](Request& request) -> io::Task<Response> {
     const std::uint64_t bad = std::stoull(request.segments[0]);
     Response response = file_response(file.fd, 0, content.size());
     std::get<FileBody>(response.body).prepare = [bad](std::uint64_t at, std::uint64_t) -> io::Task<Result<void>> {
-      if (at == bad) co_return make_error(ErrorCode::corrupt, "rot");
+      if (at == bad) co_return make_error(ErrorCode::corrupt, "corrupt");
       co_return Result<void>{};
     };
     co_return response;
@@ -235,10 +235,10 @@ TEST(ResponseBody, APieceThatFailsIsNeverSent) {
   EXPECT_TRUE(content.starts_with(cut.body));
 }
 
-TEST(ResponseBody, AClientThatResetsInTheMiddleHurtsNobodyElse) {
+TEST(ResponseBody, ClientResetDoesNotAffectOtherClients) {
   const std::string content = noise(20 * MiB);
   const TemporaryFile file(content);
-  Running running([&](Request&) -> io::Task<Response> { co_return file_response(file.fd, 0, content.size()); });
+  TestServer running([&](Request&) -> io::Task<Response> { co_return file_response(file.fd, 0, content.size()); });
   for (int i = 0; i < 20; ++i) {
     Client client(running.port());
     client.send("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -246,19 +246,19 @@ TEST(ResponseBody, AClientThatResetsInTheMiddleHurtsNobodyElse) {
     const linger reset{.l_onoff = 1, .l_linger = 0};
     ::setsockopt(client.descriptor(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
   }
-  // Without the signal mask of the loops SIGPIPE would have ended this program.
+  // SIGPIPE would have killed this process if the loops did not mask it.
   EXPECT_TRUE(Client(running.port()).get("/").body == content);
 }
 
-TEST(ResponseBody, AFileThatIsShorterThanPromisedCutsTheConnection) {
+TEST(ResponseBody, ShortFileResetsConnection) {
   const TemporaryFile file("short");
-  Running running([&](Request&) -> io::Task<Response> { co_return file_response(file.fd, 0, 1000); });
+  TestServer running([&](Request&) -> io::Task<Response> { co_return file_response(file.fd, 0, 1000); });
   Client client(running.port());
   EXPECT_LT(client.get("/").body.size(), 1000u);
   EXPECT_TRUE(client.closed());
 }
 
-// Bytes of a text in pieces of 1000; at the end an error, if one is wanted.
+// Returns `text` in pieces of 1000 bytes, followed by an error if `fails` is set.
 class Pieces final : public io::ByteSource {
  public:
   Pieces(std::string text, bool fails) : text_(std::move(text)), fails_(fails) {}
@@ -288,7 +288,7 @@ io::Task<Response> streamed(Request& request) {
 }
 
 TEST(ResponseBody, StreamsWithAndWithoutALength) {
-  Running running(streamed);
+  TestServer running(streamed);
   Client client(running.port());
   const Answer chunked = client.get("/ok");
   EXPECT_EQ(chunked.field("Transfer-Encoding"), "chunked");
@@ -302,8 +302,8 @@ TEST(ResponseBody, StreamsWithAndWithoutALength) {
   EXPECT_TRUE(until_close.body == noise(100'000));
 }
 
-TEST(ResponseBody, AStreamThatFailsOrEndsEarlyCutsTheConnection) {
-  Running running(streamed);
+TEST(ResponseBody, FailedOrShortStreamResetsConnection) {
+  TestServer running(streamed);
   EXPECT_EQ(Client(running.port()).get("/fail").status, -1);
   EXPECT_LT(Client(running.port()).get("/fail/100001").body.size(), 100'001u);
   EXPECT_LT(Client(running.port()).get("/ok/100001").body.size(), 100'001u);
@@ -312,7 +312,7 @@ TEST(ResponseBody, AStreamThatFailsOrEndsEarlyCutsTheConnection) {
 TEST(ResponseBody, PartsFollowEachOther) {
   const std::string content = noise(1'000'000);
   const TemporaryFile file(content);
-  Running running([&](Request&) -> io::Task<Response> {
+  TestServer running([&](Request&) -> io::Task<Response> {
     std::vector<std::variant<std::string, FileBody>> parts;
     parts.emplace_back("--a\r\n");
     parts.emplace_back(std::get<FileBody>(file_response(file.fd, 10, 900'000).body));
@@ -332,7 +332,7 @@ TEST(ResponseBody, PartsFollowEachOther) {
 
 TEST(ResponseBody, SharedTextIsSentWithoutBeingOwned) {
   const auto text = std::make_shared<const std::string>(noise(5'000'000));
-  Running running([text](Request&) -> io::Task<Response> {
+  TestServer running([text](Request&) -> io::Task<Response> {
     Response response;
     response.body = text;
     co_return response;

@@ -7,13 +7,13 @@ namespace hansa::http {
 
 Error wake_error(Wake wake, std::string_view what) {
   if (wake == Wake::timeout) {
-    return make_error(ErrorCode::timeout, "no byte of " + std::string(what) + " moved within the time limit");
+    return make_error(ErrorCode::timeout, "the transfer of " + std::string(what) + " stalled and timed out");
   }
-  return make_error(ErrorCode::cancelled, std::string(what) + " was interrupted: this side stops or gave up");
+  return make_error(ErrorCode::cancelled, std::string(what) + " was interrupted by shutdown or cancellation");
 }
 
 Error step_error(const Step& step, std::string_view what) {
-  std::string message = "the other side went away during " + std::string(what);
+  std::string message = "the remote side closed the connection during " + std::string(what);
   if (step.error != 0) message += std::string(" (") + std::strerror(step.error) + ")";
   return make_error(ErrorCode::disconnected, std::move(message));
 }
@@ -25,7 +25,7 @@ void Channel::consume(std::size_t bytes) {
 
 Step Channel::fill() {
   if (buffer_ == nullptr) {
-    buffer_ = loop.take_buffer();
+    buffer_ = loop.buffers.acquire();
     capacity_ = input_buffer_bytes;
     begin_ = end_ = 0;
   }
@@ -54,7 +54,7 @@ void Channel::grow(std::size_t limit) {
 }
 
 void Channel::release() {
-  if (buffer_ != nullptr && capacity_ == input_buffer_bytes) loop.give_buffer(std::move(buffer_));
+  if (buffer_ != nullptr && capacity_ == input_buffer_bytes) loop.buffers.release(std::move(buffer_));
   buffer_.reset();
   capacity_ = begin_ = end_ = 0;
 }
@@ -65,13 +65,13 @@ io::Task<Result<void>> Channel::send(ConstBytes first, ConstBytes second, bool m
                                         iovec{const_cast<std::byte*>(second.data()), second.size()}};
     const Step step = stream.write(parts, more);
     if (step.kind == Step::Kind::moved) {
-      const std::size_t of_first = std::min(step.bytes, first.size());
-      first = first.subspan(of_first);
-      second = second.subspan(step.bytes - of_first);
+      const std::size_t from_first = std::min(step.bytes, first.size());
+      first = first.subspan(from_first);
+      second = second.subspan(step.bytes - from_first);
       continue;
     }
     if (!step.would_block()) co_return step_error(step, what);
-    const Wake wake = co_await wait(step, loop.deadline(limits().transfer_timeout));
+    const Wake wake = co_await wait(step, loop.idle_timer.deadline(limits().transfer_timeout));
     if (wake != Wake::ready) co_return wake_error(wake, what);
   }
   co_return Result<void>{};

@@ -1,58 +1,59 @@
-// Channel: a connection's stream with its input buffer and its idle time-outs. What heads and bodies of both directions
-// work on, in the server and in the client. Thread rule: the loop's thread only.
+// A Channel is a connection's Stream together with its input buffer and idle timeouts. The server and the client read
+// and write heads and bodies through it. Use it only on the loop's thread.
 #pragma once
 
 #include <array>
 #include <string_view>
 
-#include "http/transport/idle_timer.h"
+#include "http/transport/loop_context.h"
 #include "http/transport/stream.h"
 
 namespace hansa::http {
 
 class Channel {
  public:
-  Channel(Pulse& p, int descriptor) : loop(p), stream(p.loop, descriptor), member_(p.enter(stream.socket())) {}
+  Channel(LoopContext& context, int descriptor)
+      : loop(context), stream(context.loop, descriptor), timer_entry_(context.idle_timer.add(stream.socket())) {}
   ~Channel() {
     release();
-    loop.leave(member_);
+    loop.idle_timer.remove(timer_entry_);
   }
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
-  Pulse& loop;
+  LoopContext& loop;
   Stream stream;
 
   const Limits& limits() const { return loop.limits; }
-  // REQUIRES: step.would_block().
+  // Waits until `step` can be retried. REQUIRES: step.would_block().
   Socket::Wait wait(const Step& step, Tick deadline) {
     return stream.socket().wait(step.kind == Step::Kind::want_write ? Ready::write : Ready::read, deadline);
   }
 
-  // Bytes received and not consumed.
+  // Returns the bytes that were received but not yet consumed.
   std::string_view input() const { return {reinterpret_cast<const char*>(buffer_.get()) + begin_, end_ - begin_}; }
   void consume(std::size_t bytes);
   bool input_full() const { return end_ - begin_ == capacity_; }
-  // Receives into the free part of the buffer, which is taken from the pool if there is none. REQUIRES: !input_full()
-  // or no buffer.
+  // Receives into the free part of the buffer, first taking one from the pool if necessary. REQUIRES: there is no
+  // buffer, or !input_full().
   Step fill();
-  // A larger buffer, at most `limit` bytes. REQUIRES: that is larger than the present one.
+  // Enlarges the buffer, up to `limit` bytes. REQUIRES: `limit` exceeds the current capacity.
   void grow(std::size_t limit);
-  // Gives the buffer back. Buffered bytes are lost.
+  // Releases the buffer and discards its contents.
   void release();
 
-  // Writes all of both parts. A wait longer than the transfer time-out is an error. `what`: see wake_error.
+  // Writes both parts completely. Fails if a wait exceeds the transfer timeout. `what` names the data in errors.
   io::Task<Result<void>> send(ConstBytes first, ConstBytes second, bool more, std::string_view what = "the response");
 
  private:
-  Pulse::Members::iterator member_;
+  IdleTimer::Entry timer_entry_;
   Buffer buffer_;
   std::size_t capacity_ = 0;
   std::size_t begin_ = 0;
   std::size_t end_ = 0;
 };
 
-// `what` names what was waited for: "the request body", "the response".
+// Convert a failed wait or step to an Error. `what` names the data, such as "the request body".
 Error wake_error(Wake wake, std::string_view what);
 Error step_error(const Step& step, std::string_view what);
 

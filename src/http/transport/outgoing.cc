@@ -25,9 +25,9 @@ io::Task<OutgoingEnd> send_source(Channel& channel, std::shared_ptr<io::ByteSour
   Turn turn;
   std::uint64_t left = body.length.value_or(UINT64_MAX);
   while (left > 0) {
-    if (body.enough && body.enough()) co_return OutgoingEnd{.kind = Kind::enough, .error = std::nullopt};
-    const Bytes room(buffer.get(), std::min<std::uint64_t>(copy_piece - 2, left));  // 2: CR LF
-    auto read = co_await source->read(room);
+    if (body.should_stop && body.should_stop()) co_return OutgoingEnd{.kind = Kind::stopped, .error = std::nullopt};
+    const Bytes space(buffer.get(), std::min<std::uint64_t>(copy_piece - 2, left));  // Reserves 2 bytes for CRLF.
+    auto read = co_await source->read(space);
     if (!read) co_return OutgoingEnd{.kind = Kind::source, .error = std::move(read).error()};
     std::size_t bytes = *read;
     const std::size_t payload = bytes;
@@ -47,7 +47,7 @@ io::Task<OutgoingEnd> send_source(Channel& channel, std::shared_ptr<io::ByteSour
   if (body.length && left > 0) {
     co_return OutgoingEnd{.kind = Kind::source,
                           .error = make_error(ErrorCode::disconnected, "the source of " + std::string(body.what) +
-                                                                           " ended before the length promised")};
+                                                                           " ended before the declared length")};
   }
   if (!body.chunked) co_return OutgoingEnd{};
   auto sent = co_await channel.send(as_bytes("0\r\n\r\n"), {}, false, body.what);

@@ -1,4 +1,4 @@
-// Sending a body that is pulled from a source: of a response (server) or of a request (client).
+// Sends a request or response body that is read from a ByteSource.
 #pragma once
 
 #include <functional>
@@ -11,10 +11,11 @@
 
 namespace hansa::http {
 
-inline constexpr std::size_t copy_piece = 256 * KiB;  // buffer of a stream, as a rule another member's
-inline constexpr std::uint64_t turn_bytes = 8 * MiB;  // sent without a wait before others get their turn
+// The buffer size for a streamed body, which usually comes from a peer.
+inline constexpr std::size_t copy_piece = 256 * KiB;
+inline constexpr std::uint64_t turn_bytes = 8 * MiB;  // Bytes to send before yielding to other connections.
 
-// Counts bytes sent without waiting, so that one fast reader does not hold the loop.
+// Tells a sender when to yield, so that one fast transfer does not monopolize the loop.
 struct Turn {
   std::uint64_t bytes = 0;
   bool over(std::uint64_t more) {
@@ -26,24 +27,24 @@ struct Turn {
 };
 
 struct OutgoingBody {
-  std::string_view what;                // in errors; a literal
-  std::optional<std::uint64_t> length;  // absent: to the source's end
+  std::string_view what;                // Names the body in error messages. Must be a string literal.
+  std::optional<std::uint64_t> length;  // If absent, the source is sent to its end.
   bool chunked = false;
-  std::function<bool()> enough;  // asked before each piece: true ends the sending early; null: never
+  std::function<bool()> should_stop;  // Optional. Called before each piece, and returns true to stop sending.
 };
 
 struct OutgoingEnd {
   enum class Kind : std::uint8_t {
     complete,
-    enough,   // ended early: the message is incomplete
-    source,   // the source failed, or ended before the length
-    channel,  // the connection failed
+    stopped,  // should_stop returned true, so the message is incomplete.
+    source,   // The source failed or ended before the declared length.
+    channel,  // The connection failed.
   };
   Kind kind = Kind::complete;
-  std::optional<Error> error;  // with source and channel
+  std::optional<Error> error;  // Set for `source` and `channel`.
 };
 
-// Sends the source's bytes with their framing. After anything but `complete` the connection cannot be kept.
+// Sends the source's bytes with their framing. The connection can be reused only if the result is `complete`.
 io::Task<OutgoingEnd> send_source(Channel& channel, std::shared_ptr<io::ByteSource> source, OutgoingBody body);
 
 }  // namespace hansa::http

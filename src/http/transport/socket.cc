@@ -12,7 +12,7 @@ namespace hansa::http {
 
 namespace {
 
-constexpr Tick looks_per_limit = 8;
+constexpr Tick queue_checks_per_timeout = 8;
 
 }  // namespace
 
@@ -30,24 +30,25 @@ Socket::~Socket() {
   HANSA_ASSERT(wait_ == nullptr, "a task still waits for this socket");
 }
 
-void Socket::interrupt(Wake why) {
+void Socket::interrupt(Wake reason) {
   if (wait_ == nullptr) return;
-  wait_->result_ = why;
+  wait_->result_ = reason;
   boost::system::error_code ignored;
   native_->descriptor.cancel(ignored);
 }
 
 void Socket::expire(Tick now) {
   if (wait_ == nullptr || wait_->deadline_ == no_deadline) return;
-  if (wait_->direction_ == Ready::write) wait_->heed_queue(now);
+  if (wait_->direction_ == Ready::write) wait_->check_send_queue(now);
   if (wait_->deadline_ < now) interrupt(Wake::timeout);
 }
 
-// The kernel takes more only once a good part of a long queue has left, for which a slow reader may need minutes.
-void Socket::Wait::heed_queue(Tick now) {
-  if (now < next_look_) return;
-  if (next_look_ == 0) limit_ = std::max<Tick>(deadline_ - std::min(deadline_, now), 1);
-  next_look_ = now + std::max<Tick>(limit_ / looks_per_limit, 1);
+// A socket becomes writable only after much of its send queue has drained, which can take a slow reader minutes. A
+// shrinking queue therefore counts as progress.
+void Socket::Wait::check_send_queue(Tick now) {
+  if (now < next_check_) return;
+  if (next_check_ == 0) limit_ = std::max<Tick>(deadline_ - std::min(deadline_, now), 1);
+  next_check_ = now + std::max<Tick>(limit_ / queue_checks_per_timeout, 1);
   int queued = 0;
   if (::ioctl(socket_.descriptor_, SIOCOUTQ, &queued) != 0) return;
   if (queued < queued_) deadline_ = now + limit_;
@@ -58,7 +59,7 @@ void Socket::Wait::start() {
   HANSA_ASSERT(socket_.wait_ == nullptr, "a socket is waited for by one task at a time");
   socket_.wait_ = this;
   const auto type = direction_ == Ready::read ? Descriptor::wait_read : Descriptor::wait_write;
-  // The frame that holds this wait lives until the handler has run, so a plain pointer will do.
+  // Capturing `this` is safe, because the awaiting coroutine frame lives until the handler has run.
   socket_.native_->descriptor.async_wait(type, [this](const boost::system::error_code& error) { finish(!error); });
 }
 

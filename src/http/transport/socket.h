@@ -1,5 +1,5 @@
-// Socket: a non-blocking descriptor and the wait for its readiness on an event loop. System calls are the caller's: try
-// first, wait after EAGAIN. One wait at a time. Thread rule: the loop's thread only.
+// A Socket owns a non-blocking descriptor and waits for its readiness on an event loop. The caller makes the system
+// call and waits after EAGAIN. Only one wait may be active at a time. Use it only on the loop's thread.
 //
 //   const Wake wake = co_await socket.wait(Ready::read, deadline);
 #pragma once
@@ -14,7 +14,7 @@
 
 namespace hansa::http {
 
-// Coarse time of one loop, in steps of its sweep (loop_state.h). Comparing it costs no clock call and no timer.
+// Coarse per-loop time, counted in IdleTimer steps. Using it needs no clock call and no timer per wait.
 using Tick = std::uint64_t;
 inline constexpr Tick no_deadline = std::numeric_limits<Tick>::max();
 
@@ -23,23 +23,23 @@ enum class Wake : std::uint8_t { ready, timeout, cancelled };
 
 class Socket {
  public:
-  // Takes the descriptor over; it is closed with the Socket.
+  // Takes ownership of `descriptor`.
   Socket(io::asio::Loop& loop, int descriptor);
-  ~Socket();  // no wait is under way
+  ~Socket();  // REQUIRES: no wait is active.
   Socket(const Socket&) = delete;
   Socket& operator=(const Socket&) = delete;
 
   int descriptor() const { return descriptor_; }
 
   class Wait;
-  // Ends early once the loop's tick has passed `deadline`, or with `cancelled` when the task is cancelled. While the
-  // other side takes what was written before, however slowly, a wait to write gets its time anew.
+  // Waits for readiness. Returns Wake::timeout once the loop's tick passes `deadline`, or Wake::cancelled if the task
+  // is cancelled. The deadline of a write wait is extended as long as the kernel's send queue keeps shrinking.
   Wait wait(Ready direction, Tick deadline);
 
   bool waiting() const { return wait_ != nullptr; }
-  // The wait under way, if any, ends with `why` (unless the socket has just become ready).
-  void interrupt(Wake why);
-  // Called by the loop's sweep.
+  // Ends the active wait, if any, with `reason`, unless the socket has just become ready.
+  void interrupt(Wake reason);
+  // Times out the active wait if its deadline has passed. IdleTimer calls this on every tick.
   void expire(Tick now);
 
  private:
@@ -72,15 +72,15 @@ class Socket::Wait final : private io::Waiting {
   friend class Socket;
   void start();
   void finish(bool ready);
-  void heed_queue(Tick now);
+  void check_send_queue(Tick now);
   void cancel_wait() override { socket_.interrupt(Wake::cancelled); }
 
   Socket& socket_;
   Ready direction_;
   Tick deadline_;
-  Tick limit_ = 0;      // from the wait's begin to its first deadline
-  Tick next_look_ = 0;  // at the queue; 0: there was none yet
-  int queued_ = 0;      // bytes that had not arrived then
+  Tick limit_ = 0;       // The original length of the timeout.
+  Tick next_check_ = 0;  // When to check the send queue next. 0 before the first check.
+  int queued_ = 0;       // Bytes in the send queue at the last check.
   Wake result_ = Wake::cancelled;
   io::TaskContext* context_ = nullptr;
   std::coroutine_handle<> handle_;

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t discard_at_once = 1 << 20;
 
-// The result of a system call that moves bytes; `blocked` is what to wait for on EAGAIN.
+// Converts the result of a system call to a Step. `blocked` is the kind to report for EAGAIN.
 Step system_step(ssize_t result, Step::Kind blocked) {
   if (result > 0) return {.kind = Step::Kind::moved, .bytes = static_cast<std::size_t>(result)};
   if (result == 0) return {.kind = Step::Kind::end};
@@ -119,7 +119,7 @@ Step Stream::send_file(int file, std::uint64_t offset, std::size_t length) {
 void Stream::shutdown() {
   if (session_ != nullptr && !broken_ && SSL_is_init_finished(session_) != 0) {
     ERR_clear_error();
-    SSL_shutdown(session_);  // one try to say close_notify; nobody waits for the answer
+    SSL_shutdown(session_);  // Tries once to send close_notify and does not wait for the reply.
     ERR_clear_error();
   }
   ::shutdown(socket_.descriptor(), SHUT_WR);

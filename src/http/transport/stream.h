@@ -1,5 +1,5 @@
-// Stream: the bytes of one connection, plain or TLS, without waiting. Each call does what can be done now and says what
-// to wait for. Thread rule: the loop's thread only.
+// A Stream performs non-blocking I/O on one plain or TLS connection. Each call transfers what it can immediately, or
+// reports what to wait for. Use it only on the loop's thread.
 #pragma once
 
 #include <sys/uio.h>
@@ -14,17 +14,18 @@
 
 namespace hansa::http {
 
+// The result of one non-blocking operation.
 struct Step {
   enum class Kind : std::uint8_t {
-    moved,       // `bytes` were moved, at least one
-    want_read,   // nothing now: wait until readable
-    want_write,  // nothing now: wait until writable
-    end,         // the peer has closed its side (or the file is shorter than thought)
-    failed,      // the connection is broken; `error` says how
+    moved,       // At least one byte was transferred.
+    want_read,   // Wait until the socket is readable, then retry.
+    want_write,  // Wait until the socket is writable, then retry.
+    end,         // The remote side closed, or the file being sent ended early.
+    failed,      // The connection is broken. See `error`.
   };
   Kind kind = Kind::failed;
   std::size_t bytes = 0;
-  int error = 0;  // errno; 0: TLS
+  int error = 0;  // The errno value, or 0 for a TLS error.
 
   bool would_block() const { return kind == Kind::want_read || kind == Kind::want_write; }
 };
@@ -38,27 +39,27 @@ class Stream {
 
   Socket& socket() { return socket_; }
   bool tls() const { return session_ != nullptr; }
-  // `identity`: see TlsContext::open.
+  // Starts a TLS session. See TlsContext::open for `identity`.
   Result<void> start_tls(std::shared_ptr<TlsContext> context, const std::string& identity = {});
-  Step handshake();  // moved: done
+  Step handshake();  // Advances the handshake. Returns `moved` when it is complete.
   std::string certificate_name() const;
-  bool believed_by(const TlsContext& context) const { return context.believes_client_of(session_); }
-  // Why the other side's certificate was not accepted; empty: it was, or there is no TLS.
+  bool is_trusted_by(const TlsContext& context) const { return context.trusts_client_of(session_); }
+  // Returns why the remote certificate was rejected, or an empty string if it was accepted or there is no TLS.
   std::string verify_failure() const;
-  // The first byte that waits in the kernel, not taken: tells TLS from plain text. `moved` or else.
+  // Reads the first byte without consuming it, to distinguish TLS from plain text.
   Step peek(std::byte& first);
 
   Step read(Bytes out);
-  // Writes from the front of `parts`; may be partial. `more`: other bytes follow at once (fewer small packets).
+  // Writes a prefix of `parts`. Set `more` if more data follows immediately, to avoid small packets.
   Step write(std::span<const iovec> parts, bool more);
   bool can_send_file() const;
   Step send_file(int file, std::uint64_t offset, std::size_t length);
 
-  // Says goodbye: no more bytes will be written.
+  // Closes the sending direction.
   void shutdown();
-  // The close to come resets the connection: the client must not take what it has for the whole.
+  // Makes the close reset the connection, so that the remote side cannot mistake a partial message for a complete one.
   void abort();
-  // Throws received bytes away unseen (and, with TLS, undecrypted).
+  // Discards received bytes without copying or decrypting them.
   Step discard();
 
  private:
@@ -67,7 +68,7 @@ class Stream {
   Socket socket_;
   std::shared_ptr<TlsContext> context_;
   ssl_st* session_ = nullptr;
-  bool broken_ = false;  // no goodbye after a TLS error
+  bool broken_ = false;  // Set after a TLS error, after which close_notify must not be sent.
 };
 
 }  // namespace hansa::http

@@ -17,7 +17,7 @@ constexpr unsigned char offered_protocols[] = "\x08http/1.1";
 constexpr unsigned char session_context[] = "hansa";
 constexpr const char* tls12_ciphers = "ECDHE+AESGCM:ECDHE+CHACHA20:!aNULL:!PSK";
 
-// An encrypted key would make OpenSSL ask on the terminal.
+// Prevents OpenSSL from prompting on the terminal for the password of an encrypted key.
 int no_password(char*, int, int, void*) {
   return 0;
 }
@@ -41,8 +41,8 @@ Result<void> use_files(SSL_CTX* context, const TlsFiles& files) {
     return bad_tls_file("client CA", files.client_ca, "holds no PEM certificate that can be used: " + tls_error());
   }
   SSL_CTX_set_client_CA_list(context, names);
-  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);  // a client without a certificate is let in as anonymous
-  // A session that goes on has no chain, by which the client is checked after a reload.
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);  // A client without a certificate is accepted as anonymous.
+  // Disable resumption. A resumed session lacks the chain that is needed to verify the client again after a reload.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
@@ -51,15 +51,16 @@ Result<void> use_files(SSL_CTX* context, const TlsFiles& files) {
 
 }  // namespace
 
-Error bad_tls_file(std::string_view what, const std::string& path, std::string why) {
+Error bad_tls_file(std::string_view what, const std::string& path, std::string problem) {
   return make_error(ErrorCode::invalid, Subject::config,
-                    "TLS: " + std::string(what) + " " + path + ": " + std::move(why));
+                    "TLS: " + std::string(what) + " " + path + ": " + std::move(problem));
 }
 
 Result<void> check_tls_file(std::string_view what, const std::string& path) {
   const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (descriptor < 0) {
-    return bad_tls_file(what, path, std::string("cannot be read: ") + std::strerror(errno) + "; check path and rights");
+    return bad_tls_file(
+        what, path, std::string("cannot be read: ") + std::strerror(errno) + "; check the path and its permissions");
   }
   ::close(descriptor);
   return {};
@@ -95,7 +96,7 @@ Result<void> use_tls_identity(ssl_ctx_st* context, const std::string& certificat
 Result<void> harden_tls(ssl_ctx_st* context) {
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_PRIORITIZE_CHACHA |
                                    SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_ENABLE_KTLS);
-  // Idle connections give their record buffers back.
+  // SSL_MODE_RELEASE_BUFFERS frees the record buffers of idle connections.
   SSL_CTX_set_mode(context,
                    SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   SSL_CTX_set_default_passwd_cb(context, no_password);
@@ -154,7 +155,7 @@ Result<ssl_st*> TlsContext::open(int descriptor, const std::string& identity) co
   return session;
 }
 
-bool TlsContext::believes_client_of(const ssl_st* session) const {
+bool TlsContext::trusts_client_of(const ssl_st* session) const {
   X509* certificate = SSL_get0_peer_certificate(session);
   X509_STORE_CTX* check = X509_STORE_CTX_new();
   const bool begun = certificate != nullptr && check != nullptr &&
@@ -172,7 +173,7 @@ std::string client_certificate_name(ssl_st* session) {
   const X509* certificate = SSL_get0_peer_certificate(session);
   if (certificate == nullptr || SSL_get_verify_result(session) != X509_V_OK) return {};
   const X509_NAME* subject = X509_get_subject_name(certificate);
-  int index = -1;  // the last one counts, as in zot: directories put the names of their directories before it
+  int index = -1;  // Use the last common name, as zot does. Directory services put container names before it.
   for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) index = at;
   if (index < 0) return {};
   unsigned char* text = nullptr;

@@ -1,8 +1,8 @@
-// TlsContext: certificate, key and authorities of listeners and clients, as OpenSSL holds them. Immutable once made, so
-// connections keep the one they began with while a reload makes the next.
+// A TlsContext holds the certificate, key and trusted CAs of a server or client. It is immutable. A reload creates a
+// new context, and existing connections keep the old one.
 //
-// TLS 1.2 and 1.3, forward-secret AEAD ciphers only, ALPN "http/1.1", no renegotiation, no compression. The kernel's
-// TLS is used where the kernel has it.
+// It allows TLS 1.2 and 1.3 with forward-secret AEAD ciphers and ALPN "http/1.1", without renegotiation or compression.
+// Kernel TLS is used where available.
 #pragma once
 
 #include <memory>
@@ -16,52 +16,53 @@ struct ssl_st;
 
 namespace hansa::http {
 
-// What a client trusts and shows.
+// Paths of a client's PEM files.
 struct ClientTls {
-  std::string ca;           // PEM: who may have signed the server's certificate
-  std::string certificate;  // PEM, chain; empty: the client shows none
-  std::string key;          // PEM
+  std::string ca;           // The CAs that may sign the server's certificate.
+  std::string certificate;  // The client's certificate chain. If empty, it presents none.
+  std::string key;
 };
 
 class TlsContext {
  public:
-  // Reads the files; blocks. Errors (config): unreadable, no PEM, key does not fit the certificate.
+  // Creates a server context. Blocks. Fails with Subject::config if a file is unreadable or not PEM, or if the key does
+  // not match the certificate.
   static Result<std::shared_ptr<TlsContext>> load(const TlsFiles& files);
-  // For a client; likewise.
+  // Like load(), for a client.
   static Result<std::shared_ptr<TlsContext>> load_client(const ClientTls& files);
-  // For a client that knows only the SHA-256 of its server's authority (lower-case hexadecimal, of the DER form):
-  // the server must send that authority in its chain. Nothing is asked about the server's name.
+  // Creates a client context that trusts only the CA whose DER form has the SHA-256 `ca_sha256` (lower-case
+  // hexadecimal). The server must include that CA in its chain. The server's name is not checked.
   static Result<std::shared_ptr<TlsContext>> pinned_client(const std::string& ca_sha256);
   ~TlsContext();
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;
 
-  // This side's end of a connection on this descriptor; freed with SSL_free. `identity` (clients): the host name or IP
-  // that the server's certificate must be for.
+  // Creates a session on `descriptor`, which the caller frees with SSL_free. For a client, `identity` is the host name
+  // or IP address that the server's certificate must match.
   Result<ssl_st*> open(int descriptor, const std::string& identity = {}) const;
-  // Of a server: would it believe the certificate that the client showed to an earlier context?
-  bool believes_client_of(const ssl_st* session) const;
+  // Returns true if this server context trusts the client certificate of a session from an earlier context.
+  bool trusts_client_of(const ssl_st* session) const;
 
  private:
   TlsContext(ssl_ctx_st* context, bool client) : context_(context), client_(client) {}
   static Result<std::shared_ptr<TlsContext>> make_client();
   ssl_ctx_st* context_;
   bool client_;
-  std::string pinned_;  // the SHA-256 as raw bytes; read by OpenSSL's callback
+  std::string pinned_;  // The raw SHA-256 of the pinned CA. OpenSSL's verify callback reads it.
 };
 
-// Common name of the verified certificate that the client sent; empty if none.
+// Returns the common name of the verified client certificate, or an empty string if there is none.
 std::string client_certificate_name(ssl_st* session);
 
-// Parts of loading, for tls.cc and tls_client.cc.
+// Helpers shared by tls.cc and tls_client.cc.
 Result<void> harden_tls(ssl_ctx_st* context);
 Result<void> check_tls_file(std::string_view what, const std::string& path);
-Error bad_tls_file(std::string_view what, const std::string& path, std::string why);
-// Whoever the file names is believed, also an authority that another one has signed: sites trust their issuing one.
+Error bad_tls_file(std::string_view what, const std::string& path, std::string problem);
+// Trusts every certificate in the file, including intermediate CAs, because sites often list only their issuing CA.
 bool trust_tls_file(ssl_ctx_st* context, const std::string& path);
 Result<void> use_tls_identity(ssl_ctx_st* context, const std::string& certificate, const std::string& key);
 
-// The oldest entry of this thread's OpenSSL error queue as text; empties the queue.
+// Returns the oldest entry of this thread's OpenSSL error queue as text, and clears the queue.
 std::string tls_error();
 
 }  // namespace hansa::http

@@ -7,14 +7,14 @@
 
 #include <fstream>
 
-#include "http/testing/socket_client.h"
 #include "http/testing/certificates.h"
+#include "http/testing/socket_client.h"
 
 namespace hansa::http::test {
 namespace {
 
 struct TlsClientOptions {
-  int version = 0;  // 0: any
+  int version = 0;  // 0 allows any version.
   std::string ciphers;
   std::string protocols;  // ALPN, in wire form
   const Identity* identity = nullptr;
@@ -28,7 +28,8 @@ class TlsClient final : public Client {
       SSL_CTX_set_min_proto_version(context_.get(), options.version);
       SSL_CTX_set_max_proto_version(context_.get(), options.version);
     }
-    SSL_CTX_set_security_level(context_.get(), 0);  // the client would take anything: the server must refuse
+    // The client accepts anything, so any refusal comes from the server.
+    SSL_CTX_set_security_level(context_.get(), 0);
     if (!options.ciphers.empty()) SSL_CTX_set_cipher_list(context_.get(), options.ciphers.c_str());
     if (options.identity != nullptr) {
       SSL_CTX_use_certificate(context_.get(), options.identity->certificate.get());
@@ -80,7 +81,7 @@ io::Task<Response> who(Request& request) {
 
 TEST(Tls, ServesVersions12And13AndNothingOlder) {
   const TlsDirectory setup;
-  Running running(echo, {}, setup.files);
+  TestServer running(echo, {}, setup.files);
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     TlsClient client(running.port(), {.version = version, .ciphers = {}, .protocols = {}});
     ASSERT_TRUE(client.secured());
@@ -92,7 +93,7 @@ TEST(Tls, ServesVersions12And13AndNothingOlder) {
 
 TEST(Tls, OnlyForwardSecretAeadCiphers) {
   const TlsDirectory setup;
-  Running running(echo, {}, setup.files);
+  TestServer running(echo, {}, setup.files);
   for (const char* weak : {"ECDHE-ECDSA-AES128-SHA", "ECDHE-ECDSA-AES128-SHA256", "AES128-GCM-SHA256"}) {
     EXPECT_FALSE(TlsClient(running.port(), {.version = TLS1_2_VERSION, .ciphers = weak, .protocols = {}}).secured())
         << weak;
@@ -102,9 +103,9 @@ TEST(Tls, OnlyForwardSecretAeadCiphers) {
                   .secured());
 }
 
-TEST(Tls, NegotiatesHttp11AndRefusesWhatItDoesNotSpeak) {
+TEST(Tls, NegotiatesHttp11AndRejectsOtherProtocols) {
   const TlsDirectory setup;
-  Running running(echo, {}, setup.files);
+  TestServer running(echo, {}, setup.files);
   TlsClient both(running.port(), {.ciphers = {}, .protocols = "\x02h2\x08http/1.1"});
   ASSERT_TRUE(both.secured());
   EXPECT_EQ(both.protocol(), "http/1.1");
@@ -118,7 +119,7 @@ TEST(Tls, LargeBodiesAndFilesArriveIntact) {
   const std::string path = setup.directory / "content";
   std::ofstream(path, std::ios::binary) << content;
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  Running running(
+  TestServer running(
       [&](Request& request) -> io::Task<Response> {
         if (request.method == Method::put) {
           auto reply = echo(request);
@@ -134,7 +135,7 @@ TEST(Tls, LargeBodiesAndFilesArriveIntact) {
       },
       {}, setup.files);
   TlsClient client(running.port());
-  const int small = 32 * 1024;  // the server has to wait for the client again and again
+  const int small = 32 * 1024;  // Forces the server to wait for the client repeatedly.
   ::setsockopt(client.descriptor(), SOL_SOCKET, SO_RCVBUF, &small, sizeof small);
   EXPECT_TRUE(client.get("/").body == content.substr(1));
   client.send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 10000000\r\n\r\n" + content);
@@ -142,9 +143,9 @@ TEST(Tls, LargeBodiesAndFilesArriveIntact) {
   ::close(file);
 }
 
-TEST(Tls, PlainTextIsToldSo) {
+TEST(Tls, PlainTextRequestGets400) {
   const TlsDirectory setup;
-  Running running(echo, {}, setup.files);
+  TestServer running(echo, {}, setup.files);
   Client client(running.port());
   const Answer answer = client.get("/");
   EXPECT_EQ(answer.status, 400);
@@ -152,11 +153,11 @@ TEST(Tls, PlainTextIsToldSo) {
   EXPECT_TRUE(client.closed());
 }
 
-TEST(Tls, AClientThatNeverShakesHandsIsClosed) {
+TEST(Tls, StalledHandshakeIsClosed) {
   const TlsDirectory setup;
   Limits limits;
   limits.header_timeout = std::chrono::milliseconds(50);
-  Running running(echo, limits, setup.files);
+  TestServer running(echo, limits, setup.files);
   EXPECT_EQ(Client(running.port()).rest(), "");
   Client halfway(running.port());
   halfway.send("\x16\x03\x01");
@@ -169,14 +170,14 @@ TEST(Tls, AClientCertificateIsVerifiedWhenGiven) {
   const Identity mallory("mallory");
   alice.write(setup.directory / "alice.pem", setup.directory / "alice.key");
   setup.files.client_ca = setup.directory / "alice.pem";
-  Running running(who, {}, setup.files);
+  TestServer running(who, {}, setup.files);
   EXPECT_EQ(TlsClient(running.port()).get("/").body, "tls:");
   EXPECT_EQ(TlsClient(running.port(), {.ciphers = {}, .protocols = {}, .identity = &alice}).get("/").body, "tls:alice");
   TlsClient stranger(running.port(), {.ciphers = {}, .protocols = {}, .identity = &mallory});
   EXPECT_EQ(stranger.get("/").status, 0);
 }
 
-TEST(Tls, AnIssuingAuthorityIsTrustedWithoutItsRoot) {
+TEST(Tls, IntermediateCaIsTrustedWithoutRoot) {
   TlsDirectory setup;
   const Identity root("root");
   const Identity issuing("issuing", &root);
@@ -184,15 +185,15 @@ TEST(Tls, AnIssuingAuthorityIsTrustedWithoutItsRoot) {
   const Identity mallory("mallory", &root);
   issuing.write(setup.directory / "alice.pem", setup.directory / "alice.key");
   setup.files.client_ca = setup.directory / "alice.pem";
-  Running running(who, {}, setup.files);
+  TestServer running(who, {}, setup.files);
   EXPECT_EQ(TlsClient(running.port(), {.ciphers = {}, .protocols = {}, .identity = &alice}).get("/").body, "tls:alice");
   TlsClient stranger(running.port(), {.ciphers = {}, .protocols = {}, .identity = &mallory});
   EXPECT_EQ(stranger.get("/").status, 0);
 }
 
-TEST(TlsReload, NewConnectionsGetTheNewCertificateAndOldOnesGoOn) {
+TEST(TlsReload, AffectsOnlyNewConnections) {
   const TlsDirectory setup;
-  Running running(echo, {}, setup.files);
+  TestServer running(echo, {}, setup.files);
   TlsClient before(running.port());
   EXPECT_EQ(before.server_name(), "first.example");
   Identity("second.example").write(setup.files.certificate, setup.files.key);
@@ -202,17 +203,17 @@ TEST(TlsReload, NewConnectionsGetTheNewCertificateAndOldOnesGoOn) {
   EXPECT_EQ(before.get("/").status, 200);
 }
 
-TEST(TlsReload, AnAuthorityThatIsWithdrawnNamesNobodyOnOpenConnectionsEither) {
+TEST(TlsReload, RemovingCaClosesOpenConnectionsOfItsClients) {
   TlsDirectory setup;
   const Identity alice("alice");
   alice.write(setup.directory / "alice.pem", setup.directory / "alice.key");
   setup.files.client_ca = setup.directory / "alice.pem";
-  Running running(who, {}, setup.files);
+  TestServer running(who, {}, setup.files);
   TlsClient anonymous(running.port());
   TlsClient client(running.port(), {.ciphers = {}, .protocols = {}, .identity = &alice});
   EXPECT_EQ(client.get("/").body, "tls:alice");
   EXPECT_TRUE(running.server().reload_tls());
-  EXPECT_EQ(client.get("/").body, "tls:alice") << "nothing has changed for it";
+  EXPECT_EQ(client.get("/").body, "tls:alice") << "the CA is still trusted";
   Identity("other").write(setup.directory / "alice.pem", setup.directory / "alice.key");
   EXPECT_TRUE(running.server().reload_tls());
   EXPECT_EQ(client.get("/").status, 0);
@@ -221,7 +222,7 @@ TEST(TlsReload, AnAuthorityThatIsWithdrawnNamesNobodyOnOpenConnectionsEither) {
 
 TEST(TlsReload, AFailureNamesTheFileAndKeepsTheOldCertificate) {
   const TlsDirectory setup;
-  Running running(echo, {}, setup.files);
+  TestServer running(echo, {}, setup.files);
   const auto expect_failure = [&](const std::string& words) {
     const auto reloaded = running.server().reload_tls();
     ASSERT_FALSE(reloaded) << words;
@@ -242,7 +243,7 @@ TEST(TlsReload, AFailureNamesTheFileAndKeepsTheOldCertificate) {
 }
 
 TEST(TlsReload, APlainListenerHasNothingToReload) {
-  Running running(echo);
+  TestServer running(echo);
   EXPECT_FALSE(running.server().reload_tls());
 }
 

@@ -24,7 +24,7 @@ struct EventLoops::Impl {
         sync("sync", sizes.sync),
         metadata("metadata", sizes.metadata),
         auth("auth", sizes.auth),
-        upkeep("upkeep", sizes.upkeep),
+        maintenance("maintenance", sizes.maintenance),
         names("names", sizes.names),
         programs("programs", sizes.programs) {}
 
@@ -34,19 +34,19 @@ struct EventLoops::Impl {
       case Pool::sync: return sync;
       case Pool::metadata: return metadata;
       case Pool::auth: return auth;
-      case Pool::upkeep: return upkeep;
+      case Pool::maintenance: return maintenance;
       case Pool::names: return names;
       case Pool::programs: return programs;
     }
-    HANSA_ASSERT(false, "every kind of blocking work has its pool");
+    HANSA_ASSERT(false, "every Pool value has a worker pool");
   }
 
-  // The pools outlive the loops: work that a loop drops when it dies may still name its pool.
+  // The pools must outlive the loops, because work that a loop discards on destruction may still refer to a pool.
   WorkerPool disk;
   WorkerPool sync;
   WorkerPool metadata;
   WorkerPool auth;
-  WorkerPool upkeep;
+  WorkerPool maintenance;
   WorkerPool names;
   WorkerPool programs;
   std::vector<std::unique_ptr<Loop>> loops;
@@ -81,14 +81,14 @@ Executor& EventLoops::executor(std::size_t index) {
   return loop(index);
 }
 
-void EventLoops::put_pulls_first() {
-  for (WorkerPool* pool : {&impl_->sync, &impl_->metadata, &impl_->upkeep}) pool->give_way();
+void EventLoops::prioritize_pulls() {
+  for (WorkerPool* pool : {&impl_->sync, &impl_->metadata, &impl_->maintenance}) pool->lower_priority();
 }
 
 void EventLoops::stop() {
-  // Pools first: what they finish is posted to the loops, which then run it before they end.
-  for (WorkerPool* pool :
-       {&impl_->disk, &impl_->sync, &impl_->metadata, &impl_->auth, &impl_->upkeep, &impl_->names, &impl_->programs}) {
+  // Stop the pools first, so that the loops still run the completions that the pools post.
+  for (WorkerPool* pool : {&impl_->disk, &impl_->sync, &impl_->metadata, &impl_->auth, &impl_->maintenance,
+                           &impl_->names, &impl_->programs}) {
     pool->stop();
   }
   if (impl_->threads.empty()) return;
@@ -99,7 +99,7 @@ void EventLoops::stop() {
 
 namespace {
 
-// The root of a tree that a plain thread waits for. Its frame frees itself at the end.
+// The root coroutine of a task tree that a non-loop thread waits for. Its frame is destroyed when it completes.
 struct WaitedRoot {
   struct promise_type {
     TaskContext* context = nullptr;
@@ -112,7 +112,7 @@ struct WaitedRoot {
   std::coroutine_handle<promise_type> handle;
 };
 
-WaitedRoot run_then_tell(Task<void> task, std::promise<void> ended) {
+WaitedRoot run_then_notify(Task<void> task, std::promise<void> ended) {
   {
     Task<void> body = std::move(task);
     co_await std::move(body);
@@ -123,27 +123,27 @@ WaitedRoot run_then_tell(Task<void> task, std::promise<void> ended) {
 }  // namespace
 
 void run_and_wait(Executor& executor, Task<void> task) {
-  run_until_told(executor, std::move(task), nullptr);
+  run_until_stopped(executor, std::move(task), nullptr);
 }
 
-void run_until_told(Executor& executor, Task<void> task, const std::function<bool()>& stop) {
-  HANSA_ASSERT(!executor.on_this_thread(), "a loop that waits for itself never ends");
-  constexpr auto between_questions = std::chrono::milliseconds(100);
+void run_until_stopped(Executor& executor, Task<void> task, const std::function<bool()>& stop) {
+  HANSA_ASSERT(!executor.on_this_thread(), "a loop that waits for itself would deadlock");
+  constexpr auto poll_interval = std::chrono::milliseconds(100);
   std::promise<void> ended;
   std::future<void> end = ended.get_future();
   TaskContext context(executor);
-  WaitedRoot root = run_then_tell(std::move(task), std::move(ended));
+  WaitedRoot root = run_then_notify(std::move(task), std::move(ended));
   root.handle.promise().context = &context;
   executor.post([handle = root.handle] { handle.resume(); });
-  while (stop && end.wait_for(between_questions) != std::future_status::ready) {
+  while (stop && end.wait_for(poll_interval) != std::future_status::ready) {
     if (!stop()) continue;
-    // The context lives until this has run, even when the task ends first.
-    std::promise<void> told;
-    executor.post([&context, &told] {
+    // Wait for the posted cancellation, because it uses `context` even if the task ends first.
+    std::promise<void> cancelled;
+    executor.post([&context, &cancelled] {
       context.cancel();
-      told.set_value();
+      cancelled.set_value();
     });
-    told.get_future().wait();
+    cancelled.get_future().wait();
     break;
   }
   end.wait();

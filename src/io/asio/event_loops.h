@@ -1,5 +1,5 @@
-// EventLoops: the real executors: one Boost.Asio io_context and thread per core, and the pools of blocking work.
-// The io_context itself is reached through io/asio/native.h, which only `http` and .cc files of this room include.
+// The production executors: one Boost.Asio io_context and thread per core, plus the thread pools for blocking work.
+// Only `http` and this module's .cc files may access the io_context, through io/asio/native.h.
 #pragma once
 
 #include <cstddef>
@@ -13,29 +13,30 @@
 
 namespace hansa::io::asio {
 
+// The maximum number of threads in each io::Pool.
 struct PoolSizes {
   std::size_t disk = 8;
   std::size_t sync = 4;
   std::size_t metadata = 2;
   std::size_t auth = 2;
-  std::size_t upkeep = 1;
+  std::size_t maintenance = 1;
   std::size_t names = 4;
   std::size_t programs = 1;
 };
 
-class Loop;  // an Executor on one io_context; see native.h
+class Loop;  // Defined in native.h.
 
 class EventLoops {
  public:
-  // `threads` 0: one for each core that this process may use.
+  // Starts `threads` loops. If `threads` is 0, starts one per core that this process may use.
   explicit EventLoops(std::size_t threads = 0, PoolSizes pools = {});
-  ~EventLoops();  // stop() first
+  ~EventLoops();  // Calls stop().
   std::size_t size() const;
   Loop& loop(std::size_t index);
   Executor& executor(std::size_t index);
-  // From now on the pools that no pull waits for (sync, metadata, upkeep) give way where processors are short.
-  void put_pulls_first();
-  // Ends the threads after the work already posted. Every TaskScope on them is closed before.
+  // Lowers the CPU priority of the pools that pulls never wait for: sync, metadata and maintenance.
+  void prioritize_pulls();
+  // Runs the work that is already queued and joins all threads. REQUIRES: every TaskScope on these loops is closed.
   void stop();
 
  private:
@@ -46,11 +47,11 @@ class EventLoops {
 std::unique_ptr<Clock> real_clock();
 std::unique_ptr<Random> real_random();
 
-// Runs a task on an executor from a thread that is none of its loops and waits for its end: start-up and shutdown.
+// Runs `task` on `executor` and blocks until it ends. Used during startup and shutdown. Must not be called on a loop.
 void run_and_wait(Executor& executor, Task<void> task);
 
-// The same, but the task is cancelled once `stop` says so (it is asked a few times a second, on this thread); its end
-// is waited for all the same.
-void run_until_told(Executor& executor, Task<void> task, const std::function<bool()>& stop);
+// Like run_and_wait(), but polls `stop` on the calling thread every 100 ms and cancels the task when it returns true.
+// Still waits for the task to end.
+void run_until_stopped(Executor& executor, Task<void> task, const std::function<bool()>& stop);
 
 }  // namespace hansa::io::asio

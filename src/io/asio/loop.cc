@@ -6,7 +6,7 @@
 
 namespace hansa::io::asio {
 
-// One thread runs the context, which lets Asio keep work posted from that thread in a queue without a lock.
+// This concurrency hint lets Asio queue work from the loop's own thread without locking.
 constexpr int kThreadsPerContext = 1;
 
 Loop::Loop(Submit submit)
@@ -21,14 +21,14 @@ void Loop::post(Work work) {
 TimerId Loop::start_timer(Duration delay, Work fire) {
   const TimerId id = ++last_timer_;
   boost::asio::steady_timer timer(context_);
-  // A sum past the end of the clock would fire at once.
+  // Saturate, because an overflowing expiry time would fire immediately.
   const auto now = boost::asio::steady_timer::clock_type::now();
-  const auto most = boost::asio::steady_timer::time_point::max() - now;
-  timer.expires_at(delay < most ? now + delay : boost::asio::steady_timer::time_point::max());
-  const auto [place, fresh] = timers_.try_emplace(id, std::move(timer), std::move(fire));
-  HANSA_ASSERT(fresh, "timer ids are never used twice");
-  // The wait may have ended already when the timer is cancelled, so the id decides and not the error code.
-  place->second.timer.async_wait([this, id](const boost::system::error_code&) { fired(id); });
+  const auto max_delay = boost::asio::steady_timer::time_point::max() - now;
+  timer.expires_at(delay < max_delay ? now + delay : boost::asio::steady_timer::time_point::max());
+  const auto [entry, inserted] = timers_.try_emplace(id, std::move(timer), std::move(fire));
+  HANSA_ASSERT(inserted, "timer ids are unique");
+  // The wait may already have completed when the timer is cancelled, so fired() checks the id, not the error code.
+  entry->second.timer.async_wait([this, id](const boost::system::error_code&) { fired(id); });
   return id;
 }
 

@@ -1,7 +1,7 @@
-// Loop: an Executor that is one io_context run by one thread. Only `http` and the .cc files of this room include this
-// header: everything else sees io::Executor.
+// Loop is an Executor backed by one io_context and one thread. Only `http` and this module's .cc files may include this
+// header. All other code uses io::Executor, which also documents the threading rules.
 //
-// Posting from the loop's own thread costs no system call. Timers live on the loop; see io/executor.h for the rules.
+// Posting from the loop's own thread makes no system call.
 #pragma once
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -16,7 +16,7 @@ namespace hansa::io::asio {
 
 class Loop final : public Executor {
  public:
-  // How blocking work leaves the loop; thread-safe.
+  // Passes blocking work to a pool. Must be thread-safe.
   using Submit = std::function<void(Pool, Work)>;
   explicit Loop(Submit submit);
   ~Loop() override;
@@ -30,9 +30,9 @@ class Loop final : public Executor {
   bool on_this_thread() const override;
 
   boost::asio::io_context& context() { return context_; }
-  // Runs until stop_soon(); called by the loop's thread.
+  // Runs the loop on the calling thread until stop_soon() is called.
   void run();
-  // Ends run() after the work posted so far. Any thread.
+  // Makes run() return after the work posted so far. Thread-safe.
   void stop_soon();
 
  private:
@@ -45,7 +45,7 @@ class Loop final : public Executor {
   Submit submit_;
   boost::asio::io_context context_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> guard_;
-  // Looked up by id only, never iterated: its order does not show.
+  // Never iterated, so its order cannot affect behavior.
   std::unordered_map<TimerId, Timer> timers_;
   TimerId last_timer_ = 0;
 };

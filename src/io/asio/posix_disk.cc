@@ -12,8 +12,8 @@
 #include <cerrno>
 #include <string_view>
 
-#include "io/asio/posix_file.h"
 #include "base/mutex.h"
+#include "io/asio/posix_file.h"
 
 namespace hansa::io::asio {
 namespace {
@@ -21,7 +21,7 @@ namespace {
 constexpr mode_t kFileMode = 0640;
 constexpr mode_t kPrivateMode = 0600;
 constexpr mode_t kDirectoryMode = 0750;
-constexpr std::size_t kMaxPidText = 20;  // what is read of a lock file
+constexpr std::size_t kMaxPidText = 20;  // Maximum bytes read from a lock file.
 
 int open_retry(const std::string& path, int flags, mode_t mode = kFileMode) {
   for (;;) {
@@ -54,13 +54,13 @@ class FlockedFile final : public DirectoryLock {
   bool in_place() const override;
 
  private:
-  const Descriptor fd_;  // closing it drops the lock
+  const Descriptor fd_;  // Closing it releases the lock.
   const std::string path_;
   const Descriptor directory_;
 };
 
-// Whether another file than `held`, or none at all, lies at `path`. One that cannot be looked at is no proof.
-bool is_another(const Descriptor& held, const std::string& path) {
+// Returns true if `path` is missing or is a different file than `held`. Returns false if stat fails for another reason.
+bool was_replaced(const Descriptor& held, const std::string& path) {
   struct stat ours{};
   struct stat found{};
   if (::fstat(held.get(), &ours) < 0) return false;
@@ -69,10 +69,10 @@ bool is_another(const Descriptor& held, const std::string& path) {
 }
 
 bool FlockedFile::in_place() const {
-  if (!is_another(fd_, path_)) return true;
-  // Somebody may have removed the file alone.
+  if (!was_replaced(fd_, path_)) return true;
+  // The lock is still in place if only the lock file was deleted and the directory is unchanged.
   struct stat found{};
-  return ::stat(path_.c_str(), &found) < 0 && !is_another(directory_, parent_of(path_));
+  return ::stat(path_.c_str(), &found) < 0 && !was_replaced(directory_, parent_of(path_));
 }
 
 struct CloseDirectory {
@@ -95,7 +95,8 @@ class PosixDisk final : public Disk {
  private:
   Result<void> make_one(const std::string& path);
 
-  // A directory that another thread has made but not yet synced must not pass for durable.
+  // Serializes make_directories(), so that it does not return while another thread has created the directory but not
+  // yet synced it.
   Mutex making_directories_;
 };
 
@@ -103,9 +104,9 @@ Result<std::unique_ptr<File>> PosixDisk::open(const std::string& path, OpenMode 
   const bool secret = mode == OpenMode::create_private;
   Descriptor fd(open_retry(path, flags_of(mode), secret ? kPrivateMode : kFileMode));
   if (fd.get() < 0) return path_error("open", path);
-  // One that was there already may be open to others.
+  // An existing file may have wider permissions.
   if (secret && ::fchmod(fd.get(), kPrivateMode) < 0) return path_error("chmod", path);
-  if (mode == OpenMode::read) {  // only this mode opens directories
+  if (mode == OpenMode::read) {  // open() accepts a directory only in this mode.
     struct stat info{};
     if (::fstat(fd.get(), &info) < 0) return path_error("stat", path);
     if (S_ISDIR(info.st_mode)) return errno_error(EISDIR, "open " + path);
@@ -170,7 +171,7 @@ Result<std::vector<DirectoryEntry>> PosixDisk::list(const std::string& path) {
     bool is_directory = found->d_type == DT_DIR;
     if (found->d_type == DT_UNKNOWN || found->d_type == DT_LNK) {
       struct stat info{};
-      // It may have gone in the meantime; then it is listed as a file that is missing.
+      // An entry that was removed concurrently is reported as a file.
       is_directory = ::fstatat(::dirfd(directory.get()), found->d_name, &info, 0) == 0 && S_ISDIR(info.st_mode);
     }
     entries.push_back({std::string(name), is_directory});

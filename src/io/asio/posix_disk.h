@@ -1,8 +1,8 @@
-// The real Disk (see io/disk.h): POSIX calls, fdatasync for File::sync(), fsync of the directory for sync_directory().
+// The POSIX implementation of io::Disk. File::sync() calls fdatasync, and sync_directory() calls fsync.
 //
-// Directories are made with mode 0750 and files with 0640, less the umask. Symbolic links are followed. The lock is
-// flock() on `.lock`, which the kernel drops when the process dies, however it dies; the file itself stays, with the
-// last holder's process id in it.
+// Directories are created with mode 0750 and files with 0640, subject to the umask. Symbolic links are followed. lock()
+// calls flock() on `.lock`, so the kernel releases the lock when the process exits for any reason. The file remains and
+// contains the id of the last process that locked it.
 #pragma once
 
 #include <memory>

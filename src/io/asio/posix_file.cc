@@ -14,10 +14,10 @@
 namespace hansa::io::asio {
 namespace {
 
-// One pread or pwrite moves at most this much: the kernel's own limit is just under 2 GiB.
+// The maximum size of one pread or pwrite. The kernel's limit is just under 2 GiB.
 constexpr std::size_t kMaxTransfer = 1 * GiB;
 
-// A call that may be interrupted by a signal before it has done anything.
+// Repeats a system call while it fails with EINTR.
 template <class Call>
 auto retry(Call call) {
   for (;;) {
@@ -26,7 +26,8 @@ auto retry(Call call) {
   }
 }
 
-// Others wait for a server at each such write (NFS), copy all the same (ZFS, tmpfs), or hide what is under them.
+// Only ext4 and XFS qualify. Other file systems wait for a server on each direct write (NFS), copy the data anyway
+// (ZFS, tmpfs), or hide the underlying file system.
 bool is_good_at_direct_io(int fd) {
   struct statfs system{};
   return ::fstatfs(fd, &system) == 0 && (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC);
@@ -35,7 +36,7 @@ bool is_good_at_direct_io(int fd) {
 }  // namespace
 
 Descriptor::~Descriptor() {
-  // No error is lost here: nothing relies on bytes that were not synced.
+  // Errors from close() can be ignored, because no caller relies on unsynced data.
   if (fd_ >= 0) ::close(fd_);
 }
 
@@ -64,7 +65,7 @@ Result<void> PosixFile::write(std::uint64_t offset, ConstBytes data) {
     const ssize_t moved =
         retry([&] { return ::pwrite(fd_.get(), data.data() + done, count, static_cast<off_t>(offset + done)); });
     if (moved < 0) return path_error("write", path_);
-    if (moved == 0) return make_error(ErrorCode::io, "write " + path_ + ": the file takes no bytes");
+    if (moved == 0) return make_error(ErrorCode::io, "write " + path_ + ": no bytes were written");
     done += static_cast<std::size_t>(moved);
   }
   return {};
@@ -76,7 +77,8 @@ Result<void> PosixFile::write_direct(std::uint64_t offset, ConstBytes data) {
   const int flags = aligned && is_good_at_direct_io(fd) ? ::fcntl(fd, F_GETFL) : -1;
   if (flags < 0 || ::fcntl(fd, F_SETFL, flags | O_DIRECT) < 0) return write(offset, data);
   const ssize_t moved = retry([&] { return ::pwrite(fd, data.data(), data.size(), static_cast<off_t>(offset)); });
-  // EINVAL: this disk's blocks are larger. Any other error is the only word of it: no page stays dirty for sync().
+  // EINVAL means that the disk needs a larger alignment, so fall back to write(). Any other error must be returned now.
+  // A failed direct write leaves no dirty page, so sync() would not report it.
   Result<void> written;
   if (moved < 0 && errno != EINVAL) written = path_error("write", path_);
   if (::fcntl(fd, F_SETFL, flags) < 0) return path_error("fcntl", path_);
@@ -91,7 +93,7 @@ Result<void> PosixFile::sync() {
 }
 
 void PosixFile::start_writeback(std::uint64_t offset, std::uint64_t length) {
-  // A hint: an error of the disk shows in sync().
+  // The result is ignored because sync() reports disk errors.
   ::sync_file_range(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(length), SYNC_FILE_RANGE_WRITE);
 }
 

@@ -1,4 +1,4 @@
-// A file of the real disk; posix_disk.cc opens it.
+// The POSIX implementation of io::File. Files are opened in posix_disk.cc.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace hansa::io::asio {
 
-// Owns a descriptor; -1: none.
+// Owns a file descriptor. The value -1 means none.
 class Descriptor {
  public:
   explicit Descriptor(int fd = -1) : fd_(fd) {}
@@ -23,7 +23,7 @@ class Descriptor {
   int fd_;
 };
 
-// The error of the call that just failed: reads errno. "what path: reason".
+// Converts the current errno to an error with the message "<what> <path>: <reason>".
 Error path_error(const char* what, const std::string& path);
 
 class PosixFile final : public File {

@@ -11,7 +11,7 @@ namespace {
 
 Duration read_clock(clockid_t id) {
   timespec now{};
-  HANSA_ASSERT(::clock_gettime(id, &now) == 0, "the kernel has these three clocks");
+  HANSA_ASSERT(::clock_gettime(id, &now) == 0, "clock_gettime must support this clock");
   return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
 }
 
@@ -28,7 +28,7 @@ class KernelRandom final : public Random {
     while (!out.empty()) {
       const ssize_t count = ::getrandom(out.data(), out.size(), 0);
       if (count < 0 && errno == EINTR) continue;
-      HANSA_ASSERT(count > 0, "going on without randomness would give secrets away");
+      HANSA_ASSERT(count > 0, "getrandom failed; cannot generate secrets safely");
       out = out.subspan(static_cast<std::size_t>(count));
     }
   }

@@ -1,19 +1,19 @@
-// What this process asks of the kernel's scheduler. Thread-safe.
+// CPU affinity and thread priority. All functions are thread-safe.
 #pragma once
 
 #include <cstddef>
 
 namespace hansa::io::asio {
 
-// Processors that the calling thread may run on (taskset, cpusets, systemd's CPUAffinity); at least 1.
+// Returns the number of CPUs that the calling thread may use (taskset, cpusets, systemd's CPUAffinity), at least 1.
 std::size_t usable_cores();
 
-// Where processors are short, a thread that gives way gets a tenth of what one gets that does not: never nothing, for
-// it may hold a lock that others wait for.
-inline constexpr int giving_way_niceness = 10;
+// Under CPU contention, a thread with this niceness gets a tenth of the time of a normal thread. It must not be starved
+// entirely, because it may hold a lock that other threads need.
+inline constexpr int background_niceness = 10;
 
-// The calling thread gives way from now on, as do threads and programs that it starts. There is no way back without
-// privileges. Where the system refuses, all stays as it is.
-void give_way();
+// Lowers the priority of the calling thread and of the threads and processes that it starts later. This cannot be
+// undone without privileges. Failures are ignored.
+void lower_priority();
 
 }  // namespace hansa::io::asio

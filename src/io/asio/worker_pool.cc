@@ -19,7 +19,7 @@ WorkerPool::~WorkerPool() {
 
 void WorkerPool::submit(Work work) {
   MutexLock lock(mutex_);
-  // An idle thread may be promised to earlier work that it has not taken yet, hence the comparison with the queue.
+  // Compare with the queue length, because idle threads may be about to take earlier work.
   const bool wanted = !stopping_ && queue_.size() >= idle_ && threads_.size() < limit_;
   const bool started = wanted && start_thread();
   if (stopping_ || threads_.empty()) {
@@ -42,13 +42,13 @@ bool WorkerPool::start_thread() {
   return true;
 }
 
-void WorkerPool::give_way() {
+void WorkerPool::lower_priority() {
   const MutexLock lock(mutex_);
-  gives_way_ = true;
+  low_priority_ = true;
 }
 
 void WorkerPool::run() {
-  bool gave_way = false;
+  bool lowered = false;
   MutexLock lock(mutex_);
   for (;;) {
     while (queue_.empty()) {
@@ -60,11 +60,11 @@ void WorkerPool::run() {
     {
       Work work = std::move(queue_.front());
       queue_.pop_front();
-      const bool gives_way = gives_way_;
+      const bool low_priority = low_priority_;
       lock.unlock();
-      if (gives_way && !std::exchange(gave_way, true)) asio::give_way();
+      if (low_priority && !std::exchange(lowered, true)) asio::lower_priority();
       work();
-    }  // what the work holds is released here, outside the lock
+    }  // Destroys the work item outside the lock.
     lock.lock();
   }
 }

@@ -1,5 +1,5 @@
-// WorkerPool: at most `limit` threads that run blocking work in the order of submission. Threads are started when
-// there is work and nobody idle; they live until stop(). Thread-safe.
+// A pool of at most `limit` threads that run blocking work in FIFO order. A thread is started when work arrives and no
+// thread is idle, and it runs until stop(). Thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -8,40 +8,41 @@
 #include <thread>
 #include <vector>
 
-#include "io/executor.h"
 #include "base/mutex.h"
+#include "io/executor.h"
 
 namespace hansa::io::asio {
 
 class WorkerPool {
  public:
-  // `name` names the threads (at most 15 characters are shown by the system).
+  // `name` becomes the thread name, which the system limits to 15 characters.
   WorkerPool(std::string name, std::size_t limit);
   ~WorkerPool();
   WorkerPool(const WorkerPool&) = delete;
   WorkerPool& operator=(const WorkerPool&) = delete;
 
-  // After stop(), and while the system gives the pool not a single thread, the work runs at once on the calling thread,
-  // so that nobody waits for ever.
+  // Queues `work`. After stop(), or if the pool cannot start any thread, runs it on the calling thread so that the
+  // caller does not wait forever.
   void submit(Work work);
-  // Each of its threads gives way (scheduling.h) before its next work.
-  void give_way();
-  // Runs what was submitted, then ends the threads. Not from one of them. Idempotent.
+  // Makes each thread lower its priority (scheduling.h) before it runs its next work item.
+  void lower_priority();
+  // Runs the queued work and joins the threads. Idempotent. Must not be called from a thread of this pool.
   void stop();
 
  private:
-  bool start_thread();  // false: the system gives none now; under mutex_
+  // Returns false if the system cannot create a thread.
+  bool start_thread() HANSA_REQUIRES(mutex_);
   void run();
 
   const std::string name_;
   const std::size_t limit_;
   Mutex mutex_;
   ConditionVariable wake_;
-  std::deque<Work> queue_;
-  std::vector<std::thread> threads_;
-  std::size_t idle_ = 0;  // threads inside wake_.wait()
-  bool stopping_ = false;
-  bool gives_way_ = false;
+  std::deque<Work> queue_ HANSA_GUARDED_BY(mutex_);
+  std::vector<std::thread> threads_ HANSA_GUARDED_BY(mutex_);
+  std::size_t idle_ HANSA_GUARDED_BY(mutex_) = 0;  // Threads blocked in wake_.wait().
+  bool stopping_ HANSA_GUARDED_BY(mutex_) = false;
+  bool low_priority_ HANSA_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace hansa::io::asio

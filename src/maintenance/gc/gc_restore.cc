@@ -1,95 +1,97 @@
-// The undo of collection: what its tombstones, its memory of tags and the trash still hold goes back.
+#include "maintenance/gc/gc_restore.h"
+
 #include "catalog/plan/plan_retention.h"
 #include "io/wait.h"
-#include "maintenance/maintenance.h"
+#include "maintenance/gc/for_each_repository.h"
 
 namespace hansa::maintenance {
 namespace {
 
 constexpr std::size_t tag_page = 500;
-constexpr std::size_t max_manifests = 100'000;  // put back in one repository at a time
+constexpr std::size_t max_manifests = 100'000;  // The most manifests that one call restores per repository.
 
 }  // namespace
 
-io::Task<Result<PutBack>> Maintenance::undo(std::optional<oci::RepositoryName> only,
-                                       std::function<void(const std::string&)> tell) {
-  const Turn turn(collecting_);
-  if (!turn.mine()) co_return collection_busy();
-  PutBack done;
+io::Task<Result<RestoreReport>> GcRestore::restore(std::optional<oci::RepositoryName> only, PrintLine print) {
+  const TryLock lock = deps_.lock.try_acquire();
+  if (!lock.owns_lock()) co_return CollectionLock::busy_error();
+  RestoreReport report;
   if (only) {
-    HANSA_CO_CHECK(co_await put_back(*std::move(only), tell, done));
+    HANSA_CO_CHECK(co_await restore_repository(*std::move(only), print, report));
   } else {
-    HANSA_CO_CHECK(co_await each_repository(
-        [this, &tell, &done](oci::RepositoryName name) { return put_back(std::move(name), tell, done); }));
+    HANSA_CO_CHECK(co_await for_each_repository(deps_.catalog, [this, &print, &report](oci::RepositoryName name) {
+      return restore_repository(std::move(name), print, report);
+    }));
   }
-  // After the records, which name them.
-  HANSA_CO_TRY(done.files, co_await ports_.maintenance.restore_trash());
-  ports_.log.info(
-      "collection was undone",
-      {{"manifests", done.manifests}, {"tags", done.tags}, {"files", done.files}, {"impossible", done.impossible}});
-  co_return done;
+  // Restore the files after the records that reference them.
+  HANSA_CO_TRY(report.files, co_await deps_.blobs.restore_trash());
+  deps_.log.info("restored garbage-collected content", {{"manifests", report.manifests},
+                                                        {"tags", report.tags},
+                                                        {"files", report.files},
+                                                        {"impossible", report.impossible}});
+  co_return report;
 }
 
-io::Task<Result<void>> Maintenance::put_back(oci::RepositoryName name, const std::function<void(const std::string&)>& tell,
-                                        PutBack& done) {
-  HANSA_CO_CHECK(co_await put_back_manifests(name, tell, done));
+io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, const PrintLine& print,
+                                                     RestoreReport& report) {
+  HANSA_CO_CHECK(co_await restore_manifests(name, print, report));
   std::string after;
   while (true) {
-    auto look = [this, &name, &after]() -> Result<std::vector<catalog::TagDetail>> {
-      HANSA_TRY(auto view, ports_.catalog.snapshot());
+    auto query = [this, &name, &after]() -> Result<std::vector<catalog::TagDetail>> {
+      HANSA_TRY(auto view, deps_.catalog.snapshot());
       return view.expired_tags(name, after, tag_page);
     };
-    HANSA_CO_TRY(const auto page, co_await io::blocking(io::Pool::metadata, std::move(look)));
+    HANSA_CO_TRY(const auto page, co_await io::blocking(io::Pool::metadata, std::move(query)));
     for (const catalog::TagDetail& entry : page) {
       after = entry.tag.text();
       catalog::Planner plan = [&name, &entry](const catalog::Planning& planning) {
-        return plan_put_back_tag(planning, name, entry.tag);
+        return plan_restore_tag(planning, name, entry.tag);
       };
-      auto put = co_await ports_.catalog.submit(std::move(plan));
-      if (put && put->changed) ++done.tags;
-      if (put) continue;
-      if (put.error().code != ErrorCode::missing_reference) co_return put.error();
-      ++done.impossible;
-      tell("cannot put back " + name.text() + ":" + entry.tag.text() + ": " + put.error().message);
+      auto restored = co_await deps_.catalog.submit(std::move(plan));
+      if (restored && restored->changed) ++report.tags;
+      if (restored) continue;
+      if (restored.error().code != ErrorCode::missing_reference) co_return restored.error();
+      ++report.impossible;
+      print("cannot restore " + name.text() + ":" + entry.tag.text() + ": " + restored.error().message);
     }
     if (page.size() < tag_page) co_return Result<void>{};
   }
 }
 
-// An index comes after what it lists, whatever their order: as long as one more was possible, those left are tried
-// again.
-io::Task<Result<void>> Maintenance::put_back_manifests(const oci::RepositoryName& name,
-                                                  const std::function<void(const std::string&)>& tell, PutBack& done) {
-  auto look = [this, &name]() -> Result<std::vector<oci::Digest>> {
-    HANSA_TRY(auto view, ports_.catalog.snapshot());
+// An index can be restored only after its children. The list is in no particular order, so the remaining manifests are
+// retried for as long as a round makes progress.
+io::Task<Result<void>> GcRestore::restore_manifests(const oci::RepositoryName& name, const PrintLine& print,
+                                                    RestoreReport& report) {
+  auto query = [this, &name]() -> Result<std::vector<oci::Digest>> {
+    HANSA_TRY(auto view, deps_.catalog.snapshot());
     return view.swept_manifests(name, max_manifests);
   };
-  HANSA_CO_TRY(auto left, co_await io::blocking(io::Pool::metadata, std::move(look)));
+  HANSA_CO_TRY(auto remaining, co_await io::blocking(io::Pool::metadata, std::move(query)));
   bool progress = true;
-  std::vector<std::string> refusals;
-  while (progress && !left.empty()) {
+  std::vector<std::string> failures;
+  while (progress && !remaining.empty()) {
     progress = false;
-    refusals.clear();
-    std::vector<oci::Digest> again;
-    for (const oci::Digest& digest : left) {
+    failures.clear();
+    std::vector<oci::Digest> retry;
+    for (const oci::Digest& digest : remaining) {
       catalog::Planner plan = [&name, &digest](const catalog::Planning& planning) {
-        return plan_put_back_manifest(planning, name, digest);
+        return plan_restore_manifest(planning, name, digest);
       };
-      auto put = co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy);
-      if (put) {
+      auto restored = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::heavy);
+      if (restored) {
         progress = true;
-        if (put->changed) ++done.manifests;
-      } else if (put.error().code == ErrorCode::missing_reference) {
-        again.push_back(digest);
-        refusals.push_back(put.error().message);
-      } else if (put.error().code != ErrorCode::not_found) {  // its tombstone went meanwhile
-        co_return put.error();
+        if (restored->changed) ++report.manifests;
+      } else if (restored.error().code == ErrorCode::missing_reference) {
+        retry.push_back(digest);
+        failures.push_back(restored.error().message);
+      } else if (restored.error().code != ErrorCode::not_found) {  // not_found means that the tombstone has expired.
+        co_return restored.error();
       }
     }
-    left = std::move(again);
+    remaining = std::move(retry);
   }
-  done.impossible += left.size();
-  for (const std::string& refusal : refusals) tell("cannot put back: " + refusal);
+  report.impossible += remaining.size();
+  for (const std::string& failure : failures) print("cannot restore a manifest: " + failure);
   co_return Result<void>{};
 }
 

@@ -11,16 +11,16 @@
 namespace hansa::maintenance {
 namespace {
 
-constexpr std::int64_t pattern_memory = 1024 * 1024;  // bytes of one compiled expression and its states
+constexpr std::int64_t pattern_memory = 1024 * 1024;  // The memory limit of one compiled expression, in bytes.
 
-std::string in_hours(io::Duration duration) {
+std::string format_rule_duration(io::Duration duration) {
   constexpr std::int64_t minutes_of_hour = 60;
   const auto minutes = std::chrono::duration_cast<std::chrono::minutes>(duration).count();
   if (minutes % minutes_of_hour != 0) return std::to_string(minutes) + "m";
   return std::to_string(minutes / minutes_of_hour) + "h";
 }
 
-// Later first: by the slow clock, then by what tells two of one tick apart, then by name, so that ties are stable.
+// Orders newest first: by the GC clock, then by revision within a tick, and then by name to keep ties stable.
 bool pushed_later(const Candidate& a, const Candidate& b) {
   return std::tuple(a.pushed_ago, b.mod, a.name) < std::tuple(b.pushed_ago, a.mod, b.name);
 }
@@ -33,30 +33,32 @@ bool pulled_later(const Candidate& a, const Candidate& b) {
   return pushed_later(a, b);
 }
 
-using Indices = std::vector<std::size_t>;  // of candidates
+using Indices = std::vector<std::size_t>;  // Indices into the list of candidates.
 
-class Group {
+// Applies one KeepRules entry to the candidates that belong to it.
+class RuleEvaluator {
  public:
-  Group(const KeepRules& rules, const std::vector<Candidate>& all, Indices members, std::vector<Decision>& decisions)
+  RuleEvaluator(const KeepRules& rules, const std::vector<Candidate>& all, Indices members,
+                std::vector<Decision>& decisions)
       : rules_(rules), all_(all), members_(std::move(members)), decisions_(decisions) {}
 
-  void decide(const std::string& otherwise) {
+  void decide(const std::string& removal_reason) {
     if (rules_.unconditional()) return keep_all();
-    for (const std::size_t i : members_) decisions_[i] = {false, otherwise};
-    const auto parts = std::ranges::partition(members_, [this](std::size_t i) { return !all_[i].part; });
-    const std::span images(members_.begin(), parts.begin());
-    top_pulled(images);
-    top(images, rules_.most_recently_pushed, pushed_later,
-        "mostRecentlyPushedCount " + std::to_string(rules_.most_recently_pushed));
+    for (const std::size_t i : members_) decisions_[i] = {false, removal_reason};
+    const auto children = std::ranges::partition(members_, [this](std::size_t i) { return !all_[i].is_child; });
+    const std::span images(members_.begin(), children.begin());
+    keep_top_pulled(images);
+    keep_top(images, rules_.most_recently_pushed, pushed_later,
+             "mostRecentlyPushedCount " + std::to_string(rules_.most_recently_pushed));
     if (rules_.most_recently_pulled != 0) keep_unknown_pulls(images);
     for (const std::size_t i : members_) {
       const Candidate& one = all_[i];
       if (rules_.pulled_within &&
           std::min(one.pushed_ago, one.pulled_ago.value_or(one.pushed_ago)) < *rules_.pulled_within) {
-        keep(i, "pulledWithin " + in_hours(*rules_.pulled_within));
+        keep(i, "pulledWithin " + format_rule_duration(*rules_.pulled_within));
       }
       if (rules_.pushed_within && one.pushed_ago < *rules_.pushed_within) {
-        keep(i, "pushedWithin " + in_hours(*rules_.pushed_within));
+        keep(i, "pushedWithin " + format_rule_duration(*rules_.pushed_within));
       }
     }
   }
@@ -73,36 +75,36 @@ class Group {
   void keep_unknown_pulls(std::span<const std::size_t> of) {
     for (const std::size_t i : of) {
       const Candidate& one = all_[i];
-      if (!one.pulls_known) keep(i, "mostRecentlyPulledCount, for pulls are counted for too short a time");
+      if (!one.pulls_known) keep(i, "mostRecentlyPulledCount, because the pull history is still too short");
       if (one.pulled_ms != 0 && one.pulled_ago == io::Duration::zero()) {
-        keep(i, "mostRecentlyPulledCount, for it was pulled just now");
+        keep(i, "mostRecentlyPulledCount, because it was pulled very recently");
       }
     }
   }
 
-  // Tags of one manifest were pulled when that was, all at once, and take one place: new names of it, which nobody asks
-  // for, push out no other.
-  void top_pulled(std::span<std::size_t> of) {
+  // A pull of a manifest counts for all its tags at once, so they share one rank. New tags of a popular manifest
+  // therefore do not displace other tags.
+  void keep_top_pulled(std::span<std::size_t> of) {
     const std::size_t count = rules_.most_recently_pulled;
     if (count == 0) return;
     const std::string rule = "mostRecentlyPulledCount " + std::to_string(count);
     const auto others = std::ranges::partition(of, [&](std::size_t i) { return all_[i].pulled_ms != 0; });
     const std::span pulled(of.begin(), others.begin());
     std::ranges::sort(pulled, [&](std::size_t a, std::size_t b) { return pulled_later(all_[a], all_[b]); });
-    std::size_t places = 0;
+    std::size_t ranks = 0;
     const Candidate* last = nullptr;
     for (const std::size_t i : pulled) {
       const Candidate& one = all_[i];
-      const bool together = last && one.pulled_ago == last->pulled_ago && one.pulled_ms == last->pulled_ms;
-      if (!together && places++ == count) return;
+      const bool same_pull = last && one.pulled_ago == last->pulled_ago && one.pulled_ms == last->pulled_ms;
+      if (!same_pull && ranks++ == count) return;
       keep(i, rule);
       last = &one;
     }
-    top({others.begin(), others.end()}, count - places, pulled_later, rule);
+    keep_top({others.begin(), others.end()}, count - ranks, pulled_later, rule);
   }
 
-  void top(std::span<std::size_t> of, std::size_t count, bool (*before)(const Candidate&, const Candidate&),
-           const std::string& rule) {
+  void keep_top(std::span<std::size_t> of, std::size_t count, bool (*before)(const Candidate&, const Candidate&),
+                const std::string& rule) {
     const std::size_t taken = std::min(count, of.size());
     const auto middle = of.begin() + static_cast<std::ptrdiff_t>(taken);
     std::ranges::partial_sort(of, middle, [&](std::size_t a, std::size_t b) { return before(all_[a], all_[b]); });
@@ -120,7 +122,7 @@ class Group {
 Result<TagPattern> TagPattern::compile(std::string_view text) {
   if (text.size() > max_tag_pattern) {
     return make_error(ErrorCode::invalid, Subject::config,
-                      "a pattern of tags may have " + std::to_string(max_tag_pattern) + " bytes");
+                      "a tag pattern must not be longer than " + std::to_string(max_tag_pattern) + " bytes");
   }
   re2::RE2::Options options(re2::RE2::Quiet);
   options.set_max_mem(pattern_memory);
@@ -130,7 +132,7 @@ Result<TagPattern> TagPattern::compile(std::string_view text) {
   auto expression = std::make_shared<const re2::RE2>(re2::StringPiece(text.data(), text.size()), options);
   if (!expression->ok()) {
     return make_error(ErrorCode::invalid, Subject::config,
-                      "\"" + out.text_ + "\" is no regular expression: " + expression->error());
+                      "\"" + out.text_ + "\" is not a valid regular expression: " + expression->error());
   }
   out.expression_ = std::move(expression);
   return out;
@@ -171,7 +173,7 @@ std::vector<Decision> decide_tags(const std::vector<KeepRules>& keep, const std:
     }
   }
   for (std::size_t i = 0; i < keep.size(); ++i) {
-    Group(keep[i], tags, std::move(groups[i]), decisions).decide("no rule of keepTags keeps it");
+    RuleEvaluator(keep[i], tags, std::move(groups[i]), decisions).decide("no rule of keepTags keeps it");
   }
   return decisions;
 }
@@ -180,7 +182,7 @@ std::vector<Decision> decide_untagged(const KeepRules& keep, const std::vector<C
   std::vector<Decision> decisions(manifests.size());
   Indices all(manifests.size());
   std::iota(all.begin(), all.end(), std::size_t{0});
-  Group(keep, manifests, std::move(all), decisions).decide("no rule of keepUntagged keeps it");
+  RuleEvaluator(keep, manifests, std::move(all), decisions).decide("no rule of keepUntagged keeps it");
   return decisions;
 }
 

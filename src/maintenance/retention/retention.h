@@ -1,12 +1,13 @@
-// Retention: which tags and untagged manifests of a repository are kept, by the rules of zot's `storage.retention`.
+// Decides which tags and untagged manifests of a repository are kept, following the rules of zot's `storage.retention`.
 //
-//   - The first policy with a matching pattern decides; where none matches, every tag stays.
-//   - With `keep_tags`, a tag belongs to the first entry whose patterns match it, and one that belongs to none goes.
-//     In an entry any of its rules keeps a tag; one without rules keeps all of its tags.
-//   - What is counted ranks by the slow clock and then by revisions, so no wall clock decides (P10); what nobody pulled
-//     ranks last, and stays while its repository is new here. Tags of one pulled manifest count as one.
+//  - The first policy whose pattern matches the repository applies. If none matches, all tags are kept.
+//  - If the policy has `keep_tags`, each tag belongs to the first entry whose patterns match it, and a tag that matches
+//    no entry is removed. A tag is kept if any rule of its entry keeps it. An entry without rules keeps all its tags.
+//  - Count rules rank by the GC clock and then by revision, so the wall clock cannot expire anything (P10). Content
+//    that was never pulled ranks last, but is kept while its repository is new to this registry. The tags of one pulled
+//    manifest count as one.
 //
-// Pure: decisions about what the caller read. Values are immutable and thread-safe.
+// Thread safety: the functions are pure, and the values may be shared between threads.
 #pragma once
 
 #include <cstdint>
@@ -30,12 +31,12 @@ class RE2;
 
 namespace hansa::maintenance {
 
-inline constexpr std::size_t max_tag_pattern = 1024;  // bytes
+inline constexpr std::size_t max_tag_pattern = 1024;  // The maximum length of a pattern in bytes.
 
 // A regular expression in Go's syntax (RE2) that may match anywhere in a tag.
 class TagPattern {
  public:
-  // invalid(config): not an expression, or over max_tag_pattern.
+  // Fails with ErrorCode::invalid if `text` is not a valid expression or is longer than `max_tag_pattern`.
   static Result<TagPattern> compile(std::string_view text);
   bool matches(std::string_view tag) const;
   const std::string& text() const { return text_; }
@@ -45,14 +46,15 @@ class TagPattern {
   std::shared_ptr<const re2::RE2> expression_;
 };
 
+// One entry of keepTags, or keepUntagged. A count of 0 disables that rule.
 struct KeepRules {
-  std::vector<TagPattern> patterns;  // of tags; none: all
+  std::vector<TagPattern> patterns;  // The tags that the entry applies to; empty means all.
   std::size_t most_recently_pushed = 0;
   std::size_t most_recently_pulled = 0;
   std::optional<io::Duration> pushed_within;
-  std::optional<io::Duration> pulled_within;  // or pushed
+  std::optional<io::Duration> pulled_within;  // A push also counts as a pull.
   bool applies_to(std::string_view tag) const;
-  bool unconditional() const;  // no rule but the patterns
+  bool unconditional() const;  // Returns true if the entry has no rules and so keeps every matching tag.
 };
 
 struct RetentionPolicy {
@@ -67,45 +69,51 @@ struct RetentionPolicy {
 struct Retention {
   bool dry_run = false;
   std::vector<RetentionPolicy> policies;
-  const RetentionPolicy* policy_of(const oci::RepositoryName& name) const;  // null: none
+  const RetentionPolicy* policy_of(const oci::RepositoryName& name) const;  // Returns null if no policy applies.
 };
 
-// What is pulled seldom was not pulled here yet, and whoever moves over brings no counts along: for so long after a
-// repository came here, that nobody pulled something is no ground to remove it.
-inline constexpr io::Duration pulls_tell_after = std::chrono::hours(30 * 24);
+// For this long after a repository is created, a lack of pulls is no reason to remove anything. Rarely used content may
+// not have been pulled yet, and a migration from another registry brings no pull counts.
+inline constexpr io::Duration pull_history_warmup = std::chrono::hours(30 * 24);
 
+// A tag or an untagged manifest that a policy is evaluated for.
 struct Candidate {
-  std::string name;                        // tag, or digest's text
-  io::Duration pushed_ago{};               // at least; see catalog::measured_since
-  std::optional<io::Duration> pulled_ago;  // at least; zero: nobody knows the order of these yet; empty: never pulled
-  std::int64_t pulled_ms = 0;              // wall time: an order within one tick
-  bool pulls_known = true;                 // false: not pulled here, which says nothing yet (pulls_tell_after)
-  catalog::Revision mod = 0;               // of the push
-  bool part = false;                       // of an image that is gone: takes no place where a rule counts images
+  std::string name;           // The tag, or the digest as text.
+  io::Duration pushed_ago{};  // A lower bound; see catalog::measured_since().
+  // A lower bound; empty if never pulled. Zero means that the pull is too recent to be ranked reliably.
+  std::optional<io::Duration> pulled_ago;
+  std::int64_t pulled_ms = 0;  // Wall-clock time of the last pull, which orders pulls within one tick.
+  bool pulls_known = true;     // False if it was never pulled but is within `pull_history_warmup`.
+  catalog::Revision mod = 0;   // The revision of the push.
+  bool is_child = false;       // True for a child of a deleted index, which count rules ignore.
 };
 
 struct Decision {
   bool keep = true;
-  std::string reason;  // for the log, in one phrase
+  std::string reason;  // A short phrase for the log.
 };
 
-// One decision for each candidate.
+// Return one decision per candidate, in the same order.
 std::vector<Decision> decide_tags(const std::vector<KeepRules>& keep, const std::vector<Candidate>& tags);
 std::vector<Decision> decide_untagged(const KeepRules& keep, const std::vector<Candidate>& manifests);
 
-// How many of so many expiring tags are removed before the policy is asked again, for what is kept may have changed: a
-// part of them, so that looking through a huge repository again and again does not take longer than removing.
+// Returns how many of `expiring` tags to remove before the policy is evaluated again, since its result may have
+// changed. The number grows with `expiring`, so that rescanning a huge repository does not take longer than removing
+// the tags.
 std::size_t tags_of_round(std::size_t expiring);
 
-// When a reference (a digest's text, or ":" + tag) was pulled. The record holds a limited number of them: where
-// some were forgotten, one that is absent counts as pulled when the newest of those was, so that nothing goes by that.
+// The time of a last pull on the GC clock (empty if never pulled) and on the wall clock.
 struct LastPull {
   std::optional<std::int64_t> measured_ms;
   std::int64_t wall_ms = 0;
 };
+// Looks up last pulls in a repository's statistics. The record holds a limited number of references. If some were
+// evicted, an absent reference counts as pulled when the newest evicted one was, so eviction never causes a removal.
 class PullTimes {
  public:
-  explicit PullTimes(const catalog::StatsRecord* stats);  // null: nothing was pulled; outlived by it
+  // `stats` must outlive this object. Null means that nothing was pulled.
+  explicit PullTimes(const catalog::StatsRecord* stats);
+  // `reference` is a digest as text, or ":" followed by a tag.
   LastPull of(const std::string& reference) const;
 
  private:
@@ -113,8 +121,9 @@ class PullTimes {
   std::optional<std::int64_t> forgotten_;  // StatsRecord::forgotten_ms
 };
 
-// The subject of a tag that names it, as cosign writes signatures and attestations and clients fall back for referrers:
-// "sha256-<hex>", "sha256-<hex>.sig". They live and die with the subject and are no candidates.
+// Returns the subject that a tag such as "sha256-<hex>" or "sha256-<hex>.sig" refers to. cosign uses such tags for
+// signatures and attestations, and clients use them as a fallback for the referrers API. They follow the lifetime of
+// their subject and are not candidates for the tag rules.
 std::optional<oci::Digest> subject_in_tag(std::string_view tag);
 
 }  // namespace hansa::maintenance

@@ -10,31 +10,32 @@
 namespace hansa::maintenance {
 namespace {
 
-constexpr std::size_t page_rows = 1000;  // looked at in one transaction (trap T7)
+constexpr std::size_t page_rows = 1000;  // Rows that one read transaction examines, so that it stays short (T7).
 
 Error too_many(const oci::RepositoryName& name) {
-  return make_error(ErrorCode::too_many, "repository " + name.text() + " has over " + std::to_string(max_surveyed) +
-                                             " tags or untagged manifests; retention leaves it alone");
+  return make_error(ErrorCode::too_many, "repository " + name.text() + " has more than " + std::to_string(max_scanned) +
+                                             " tags or untagged manifests, which is too many for retention");
 }
 
-// The record of pulls, if there is one, and the slow clock by which it counts.
+// A repository's pull statistics, if any, and the current time on the GC clock.
 struct Pulls {
   std::optional<catalog::StatsRecord> record;
   std::int64_t now_ms = 0;
-  bool complete = false;  // counted for long enough to say what nobody pulls
+  bool complete = false;  // Whether pulls have been counted for long enough that their absence is meaningful.
 
-  // Fills what is known of the pulls of any of `references`: the last one counts.
-  void tell(const PullTimes& times, std::initializer_list<std::string> references, Candidate& one) const {
+  // Sets the pull fields of a candidate from the most recent pull of any of `references`.
+  void apply_to(const PullTimes& times, std::initializer_list<std::string> references, Candidate& candidate) const {
     for (const std::string& reference : references) {
       const LastPull last = times.of(reference);
       if (!last.measured_ms) continue;
-      const io::Duration told_ago = std::chrono::milliseconds(now_ms - *last.measured_ms);
-      const io::Duration ago = std::max(io::Duration::zero(), told_ago - told_late);
-      if (one.pulled_ago && std::pair(*one.pulled_ago, last.wall_ms) < std::pair(ago, one.pulled_ms)) continue;
-      one.pulled_ago = ago;
-      one.pulled_ms = last.wall_ms;
+      const io::Duration recorded_ago = std::chrono::milliseconds(now_ms - *last.measured_ms);
+      const io::Duration ago = std::max(io::Duration::zero(), recorded_ago - max_report_delay);
+      if (candidate.pulled_ago && std::pair(*candidate.pulled_ago, last.wall_ms) < std::pair(ago, candidate.pulled_ms))
+        continue;
+      candidate.pulled_ago = ago;
+      candidate.pulled_ms = last.wall_ms;
     }
-    one.pulls_known = complete || one.pulled_ms != 0;
+    candidate.pulls_known = complete || candidate.pulled_ms != 0;
   }
 };
 
@@ -51,14 +52,14 @@ Result<Pulls> read_pulls(catalog::Catalog& catalog, const oci::RepositoryName& n
   HANSA_TRY(const auto repository, view.repository(name));
   if (repository) {
     HANSA_TRY(const std::int64_t age, view.measured_age(repository->create));
-    pulls.complete = std::chrono::milliseconds(age) >= pulls_tell_after;
+    pulls.complete = std::chrono::milliseconds(age) >= pull_history_warmup;
   }
   return pulls;
 }
 
-class TagSurvey {
+class TagScan {
  public:
-  TagSurvey(const oci::RepositoryName& name, const RetentionPolicy& policy, io::Duration grace, const Pulls& pulls)
+  TagScan(const oci::RepositoryName& name, const RetentionPolicy& policy, io::Duration grace, const Pulls& pulls)
       : name_(name), policy_(policy), grace_(grace), pulls_(pulls), times_(pulls.record ? &*pulls.record : nullptr) {}
 
   Result<void> add(catalog::Snapshot& view, catalog::TagDetail entry) {
@@ -67,12 +68,12 @@ class TagSurvey {
     if (mutant(Mutant::retention_by_wall_clock)) age = pulls_.now_ms - entry.record.pushed_ms;
     const io::Duration ago = std::chrono::milliseconds(age);
     if (const auto subject = subject_in_tag(entry.tag.text()))
-      return add_of_subject(view, std::move(entry), *subject, ago);
+      return add_referrer_tag(view, std::move(entry), *subject, ago);
     if (policy_.keep_tags.empty()) return {};
-    Candidate one{.name = entry.tag.text(), .pushed_ago = ago, .pulled_ago = {}, .pulled_ms = 0, .mod = pushed};
-    // Many clients ask with HEAD what a tag is, and pull that by its digest.
-    pulls_.tell(times_, {":" + entry.tag.text(), entry.record.digest.text()}, one);
-    candidates_.push_back(std::move(one));
+    Candidate candidate{.name = entry.tag.text(), .pushed_ago = ago, .pulled_ago = {}, .pulled_ms = 0, .mod = pushed};
+    // Many clients resolve a tag with HEAD and then pull by digest.
+    pulls_.apply_to(times_, {":" + entry.tag.text(), entry.record.digest.text()}, candidate);
+    candidates_.push_back(std::move(candidate));
     tags_.push_back({{std::move(entry.tag), entry.mod}, std::move(entry.record.digest), {}});
     return {};
   }
@@ -90,13 +91,13 @@ class TagSurvey {
   std::size_t size() const { return candidates_.size() + expiring_.size(); }
 
  private:
-  Result<void> add_of_subject(catalog::Snapshot& view, catalog::TagDetail entry, const oci::Digest& subject,
-                              io::Duration ago) {
+  Result<void> add_referrer_tag(catalog::Snapshot& view, catalog::TagDetail entry, const oci::Digest& subject,
+                                io::Duration ago) {
     if (!policy_.delete_referrers || ago < grace_) return {};
-    HANSA_TRY(const auto there, view.manifest(name_, subject));
-    if (there) return {};
+    HANSA_TRY(const auto present, view.manifest(name_, subject));
+    if (present) return {};
     expiring_.push_back(
-        {{std::move(entry.tag), entry.mod, subject}, std::move(entry.record.digest), "its subject is not there"});
+        {{std::move(entry.tag), entry.mod, subject}, std::move(entry.record.digest), "its subject no longer exists"});
     return {};
   }
 
@@ -106,7 +107,7 @@ class TagSurvey {
   const Pulls& pulls_;
   const PullTimes times_;
   std::vector<Candidate> candidates_;
-  std::vector<Expiring> tags_;  // of the candidates
+  std::vector<Expiring> tags_;  // Parallel to `candidates_`.
   std::vector<Expiring> expiring_;
 };
 
@@ -115,16 +116,16 @@ class TagSurvey {
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const RetentionPolicy& policy, io::Duration grace) {
   HANSA_TRY(const Pulls pulls, read_pulls(catalog, name));
-  TagSurvey survey(name, policy, grace, pulls);
+  TagScan scan(name, policy, grace, pulls);
   std::string after;
   while (true) {
     HANSA_TRY(auto view, catalog.snapshot());
-    HANSA_TRY(auto page, view.tags_in_detail(name, after, page_rows));
+    HANSA_TRY(auto page, view.tag_details(name, after, page_rows));
     const bool last = page.size() < page_rows;
     if (!page.empty()) after = page.back().tag.text();
-    for (catalog::TagDetail& entry : page) HANSA_CHECK(survey.add(view, std::move(entry)));
-    if (survey.size() > max_surveyed) return too_many(name);
-    if (last) return std::move(survey).decide();
+    for (catalog::TagDetail& entry : page) HANSA_CHECK(scan.add(view, std::move(entry)));
+    if (scan.size() > max_scanned) return too_many(name);
+    if (last) return std::move(scan).decide();
   }
 }
 
@@ -132,7 +133,7 @@ Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci
                                             const KeepRules& rules, const catalog::SweepAge& grace) {
   HANSA_TRY(const Pulls pulls, read_pulls(catalog, name));
   const PullTimes times(pulls.record ? &*pulls.record : nullptr);
-  // Without a subject, and nothing of the other kinds.
+  // Select only manifests without a subject.
   catalog::SweepRules old;
   old.age.ticks = std::numeric_limits<std::uint64_t>::max();
   old.manifest_age = grace;
@@ -142,7 +143,8 @@ Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci
   std::vector<oci::Digest> digests;
   while (cursor && cursor->kind == catalog::SweepKind::manifest) {
     HANSA_TRY(auto view, catalog.snapshot());
-    // Nobody is a candidate then, and might be one by the time that others are removed.
+    // While references are missing, the scan finds no candidates, but manifests could become removable before the sweep
+    // runs.
     HANSA_TRY(const auto repository, view.repository_state(name));
     if (repository && repository->unloaded > 0) {
       return make_error(ErrorCode::unavailable, "references of repository " + name.text() + " are not loaded yet");
@@ -155,18 +157,18 @@ Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci
       if (!state) continue;
       const catalog::Revision pushed = state->record.pushed_at(state->mod);
       HANSA_TRY(const std::int64_t age, view.measured_age(pushed));
-      HANSA_TRY(const bool part, view.was_child(name, item.digest));
-      Candidate one{.name = item.digest.text(),
-                    .pushed_ago = std::chrono::milliseconds(age),
-                    .pulled_ago = {},
-                    .pulled_ms = 0,
-                    .mod = pushed,
-                    .part = part};
-      pulls.tell(times, {one.name}, one);
-      candidates.push_back(std::move(one));
+      HANSA_TRY(const bool is_child, view.was_child(name, item.digest));
+      Candidate candidate{.name = item.digest.text(),
+                          .pushed_ago = std::chrono::milliseconds(age),
+                          .pulled_ago = {},
+                          .pulled_ms = 0,
+                          .mod = pushed,
+                          .is_child = is_child};
+      pulls.apply_to(times, {candidate.name}, candidate);
+      candidates.push_back(std::move(candidate));
       digests.push_back(item.digest);
     }
-    if (candidates.size() > max_surveyed) return too_many(name);
+    if (candidates.size() > max_scanned) return too_many(name);
   }
   const auto decisions = decide_untagged(rules, candidates);
   std::set<oci::Digest> kept;

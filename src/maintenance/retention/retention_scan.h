@@ -1,8 +1,10 @@
-// Survey: what a retention policy says of one repository now, read from the catalog page by page.
+// Scans one repository in the catalog and evaluates a retention policy for it.
 //
-// Each page is a snapshot of its own, so that none is held for long; what changes meanwhile is met by the commits,
-// which compare every record that was decided on. Blocks: for a pool's thread. Errors are the catalog's; too_many
-// over max_surveyed.
+// Each page is read from its own snapshot, so that no snapshot is held for long. Concurrent changes are safe because
+// the commits that follow compare every record that a decision was based on.
+//
+// The functions block, so call them on a pool thread. They fail with ErrorCode::too_many if the repository exceeds
+// `max_scanned`, and pass on the catalog's errors.
 #pragma once
 
 #include <functional>
@@ -16,21 +18,22 @@
 
 namespace hansa::maintenance {
 
-inline constexpr std::size_t max_surveyed = 1'000'000;  // tags, or untagged manifests, of one repository
+inline constexpr std::size_t max_scanned = 1'000'000;  // The limit on tags, or untagged manifests, per repository.
 
+// A tag that the policy removes.
 struct Expiring {
   catalog::ExpiringTag tag;
   oci::Digest digest;
   std::string reason;
 };
 
-// Tags that go now. Those that name a subject (subject_in_tag) go only with `delete_referrers`, once the subject is no
-// manifest here and they are `grace` old.
+// Returns the tags to remove now. A tag that refers to a subject (see subject_in_tag()) is included only if
+// `delete_referrers` is set, the subject no longer exists and the tag is at least `grace` old.
 Result<std::vector<Expiring>> expiring_tags(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const RetentionPolicy& policy, io::Duration grace);
 
-// Untagged manifests that stay though nothing has held them for `grace`. Younger ones are not asked about and take no
-// place: an index that is pushed next may list them.
+// Returns the untagged manifests that `rules` keep although they have been unreferenced for `grace`. Younger manifests
+// are not evaluated and do not count towards any limit, because an index that is pushed next may list them.
 Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci::RepositoryName& name,
                                             const KeepRules& rules, const catalog::SweepAge& grace);
 

@@ -1,4 +1,4 @@
-// What a policy says of a catalog whose slow clock runs in days.
+// Tests retention scans on a catalog whose GC ticks are one day long.
 #include "maintenance/retention/retention_scan.h"
 
 #include <gmock/gmock.h>
@@ -14,7 +14,7 @@ using catalog::testing::name;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-class SurveyTest : public ::testing::Test {
+class RetentionScanTest : public ::testing::Test {
  protected:
   void days(int count) {
     for (int i = 0; i < count; ++i) {
@@ -35,19 +35,19 @@ class SurveyTest : public ::testing::Test {
   catalog::testing::Fixture fixture;
 };
 
-// Who moves over brings tags along that are pulled every day, and no counts.
-TEST_F(SurveyTest, TagsOfANewRepositoryDoNotGoForWantOfPulls) {
+// A migration from another registry brings tags that are pulled daily, but no pull counts.
+TEST_F(RetentionScanTest, UnpulledTagsOfNewRepositoryAreKept) {
   for (const char* tag : {"v1", "v2", "v3"}) fixture.put("app", tag, image({}), {tag});
   KeepRules one;
   one.most_recently_pulled = 1;
   days(20);
   EXPECT_THAT(expiring(one), IsEmpty());
   days(20);
-  EXPECT_THAT(expiring(one), ElementsAre("v1", "v2")) << "by now somebody would have pulled them";
+  EXPECT_THAT(expiring(one), ElementsAre("v1", "v2")) << "the warm-up period is over";
 }
 
-// None of them would be a candidate, and each might be one a moment later, when others are removed.
-TEST_F(SurveyTest, NobodySaysWhichUntaggedManifestsStayWhileReferencesAreNotLoaded) {
+// The scan would find no candidates, but any manifest could become removable before the sweep runs.
+TEST_F(RetentionScanTest, UntaggedScanFailsWhileReferencesAreNotLoaded) {
   KeepRules one;
   one.most_recently_pushed = 1;
   fixture.put("app", "small", image({}));

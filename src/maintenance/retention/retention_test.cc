@@ -15,7 +15,7 @@ KeepRules rules(const std::vector<std::string>& patterns) {
   return out;
 }
 
-// Pushed so many hours ago; pulled so many hours ago (negative: never).
+// Returns a tag that was pushed and pulled the given numbers of hours ago. A negative `pulled` means never.
 Candidate tag(const std::string& name, int pushed, int pulled = -1) {
   Candidate one{.name = name, .pushed_ago = std::chrono::hours(pushed), .pulled_ago = {}, .pulled_ms = 0, .mod = 1};
   if (pulled >= 0) one.pulled_ago = std::chrono::hours(pulled);
@@ -31,18 +31,18 @@ std::vector<std::string> kept(const std::vector<KeepRules>& keep, const std::vec
   return out;
 }
 
-TEST(Retention, WithoutRulesEveryTagStays) {
+TEST(Retention, WithoutRulesEveryTagIsKept) {
   EXPECT_THAT(kept({}, {tag("a", 9000), tag("b", 0)}), ElementsAre("a", "b"));
 }
 
-TEST(Retention, PatternsMatchAnywhereInATagAndWithoutARuleKeepIt) {
+TEST(Retention, PatternWithoutRulesKeepsTagsThatMatchAnywhere) {
   EXPECT_THAT(kept({rules({"^v", "rc"})}, {tag("v1", 1), tag("1-rc2", 1), tag("dev", 1)}), ElementsAre("v1", "1-rc2"));
 }
 
 TEST(Retention, ATagBelongsToTheFirstEntryThatMatchesIt) {
   KeepRules newest = rules({"^v"});
   newest.most_recently_pushed = 1;
-  // The second entry would keep all of them, but those of the first are not its.
+  // The second entry would keep every tag, but it does not apply to the tags that match the first.
   EXPECT_THAT(kept({newest, rules({})}, {tag("v1", 5), tag("v2", 2), tag("dev", 9)}), ElementsAre("v2", "dev"));
 }
 
@@ -72,13 +72,13 @@ TEST(Retention, CountsRankByTheClockThenByRevision) {
   EXPECT_THAT(kept({two}, tags), ElementsAre("b", "d"));
 }
 
-TEST(Retention, WhatNobodyPulledRanksLast) {
+TEST(Retention, NeverPulledTagsRankLast) {
   KeepRules one = rules({});
   one.most_recently_pulled = 1;
   EXPECT_THAT(kept({one}, {tag("never", 0), tag("once", 50, 40)}), ElementsAre("once"));
 }
 
-TEST(Retention, OfWhatIsPulledJustNowNothingGoes) {
+TEST(Retention, VeryRecentlyPulledTagsAreAllKept) {
   KeepRules one = rules({});
   one.most_recently_pulled = 1;
   std::vector<Candidate> tags{tag("a", 90, 0), tag("b", 90, 0), tag("c", 90, 1)};
@@ -86,17 +86,17 @@ TEST(Retention, OfWhatIsPulledJustNowNothingGoes) {
   EXPECT_THAT(kept({one}, tags), ElementsAre("a", "b"));
 }
 
-TEST(Retention, NewTagsOfAPulledManifestPushOutNeitherItsOthersNorOtherManifests) {
+TEST(Retention, TagsOfOnePulledManifestShareOneRank) {
   KeepRules two = rules({});
   two.most_recently_pulled = 2;
-  // Whoever pulls by digest says nothing of the tag: the four were pulled together.
+  // A pull by digest does not identify a tag, so the first four tags were pulled together.
   std::vector<Candidate> tags{tag("prod", 900, 5),     tag("nightly-1", 30, 5), tag("nightly-2", 20, 5),
                               tag("nightly-3", 10, 5), tag("v1", 800, 9),       tag("v0", 850, 10)};
   for (Candidate& each : tags) each.pulled_ms = 1;
   EXPECT_THAT(kept({two}, tags), ElementsAre("prod", "nightly-1", "nightly-2", "nightly-3", "v1"));
 }
 
-TEST(Retention, WhatWasNotPulledStaysWhileThatSaysNothing) {
+TEST(Retention, UnpulledTagsAreKeptWhilePullHistoryIsShort) {
   KeepRules one = rules({});
   one.most_recently_pulled = 1;
   std::vector<Candidate> tags{tag("moved", 9), tag("newer", 1), tag("once", 50, 40), tag("twice", 50, 30)};
@@ -104,7 +104,7 @@ TEST(Retention, WhatWasNotPulledStaysWhileThatSaysNothing) {
   EXPECT_THAT(kept({one}, tags), ElementsAre("moved", "newer", "twice"));
   one = rules({});
   one.most_recently_pushed = 1;
-  EXPECT_THAT(kept({one}, tags), ElementsAre("newer")) << "a rule by pushes knows enough";
+  EXPECT_THAT(kept({one}, tags), ElementsAre("newer")) << "a rule based on pushes needs no pull history";
 }
 
 TEST(Retention, TheFirstPolicyWithAMatchingPatternDecides) {
@@ -121,14 +121,14 @@ TEST(Retention, TheFirstPolicyWithAMatchingPatternDecides) {
   EXPECT_EQ(retention.policy_of(oci::RepositoryName::parse("team/app").value()), nullptr);
 }
 
-TEST(Retention, AMillionTagsGoInFewRounds) {
+TEST(Retention, MillionTagsAreRemovedInFewRounds) {
   int rounds = 0;
   for (std::size_t left = 1'000'000; left > 0; left -= std::min(left, tags_of_round(left))) ++rounds;
   EXPECT_LT(rounds, 50);
   EXPECT_EQ(tags_of_round(7000), 1000U);
 }
 
-TEST(Retention, AFullRecordOfPullsForgetsNobodyEarly) {
+TEST(Retention, EvictedReferenceCountsAsPulledAtLastEviction) {
   catalog::StatsRecord stats;
   stats.entries[":t3"] = {1, 0, 5003};
   EXPECT_EQ(PullTimes(&stats).of(":t3").measured_ms, 5003);
@@ -138,7 +138,7 @@ TEST(Retention, AFullRecordOfPullsForgetsNobodyEarly) {
   EXPECT_EQ(PullTimes(nullptr).of(":never").measured_ms, std::nullopt);
 }
 
-TEST(Retention, TagsThatNameASubjectAreKnown) {
+TEST(Retention, RecognizesTagsThatReferToASubject) {
   const std::string hex(64, 'a');
   EXPECT_EQ(subject_in_tag("sha256-" + hex)->hex(), hex);
   EXPECT_EQ(subject_in_tag("sha256-" + hex + ".sig")->hex(), hex);
@@ -148,7 +148,7 @@ TEST(Retention, TagsThatNameASubjectAreKnown) {
   }
 }
 
-TEST(Retention, APatternThatIsNoneOrTooLongIsRefused) {
+TEST(Retention, InvalidOrOverlongPatternIsRejected) {
   EXPECT_FALSE(TagPattern::compile("v[").has_value());
   EXPECT_FALSE(TagPattern::compile(std::string(max_tag_pattern + 1, 'a')).has_value());
 }

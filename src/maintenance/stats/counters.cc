@@ -14,7 +14,7 @@ std::int64_t milliseconds(io::WallTime time) {
 
 }  // namespace
 
-std::size_t Counters::Hash::operator()(const PulledRef& key) const noexcept {
+std::size_t Counters::Hash::operator()(const PullKeyView& key) const noexcept {
   const std::hash<std::string_view> text;
   return std::hash<oci::Digest>{}(key.digest) ^ (text(key.repository) * 31) ^ (text(key.tag) * 17);
 }
@@ -22,7 +22,7 @@ std::size_t Counters::Hash::operator()(const PulledRef& key) const noexcept {
 Counters::Counters(Ports ports) : ports_(std::move(ports)), leader_(ports_.store, ports_.catalog, "pulls") {}
 
 void Counters::count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) {
-  const PulledRef key{repository.text(), digest, tag != nullptr ? std::string_view(tag->text()) : std::string_view()};
+  const PullKeyView key{repository.text(), digest, tag != nullptr ? std::string_view(tag->text()) : std::string_view()};
   const std::int64_t now = milliseconds(ports_.clock.wall());
   Shard& shard = shards_[std::hash<oci::Digest>{}(digest) % shards_.size()];
   const MutexLock guard(shard.mutex);
@@ -32,24 +32,26 @@ void Counters::count_pull(const oci::RepositoryName& repository, const oci::Dige
       ++not_counted_;
       return;
     }
-    found = shard.counts.emplace(Pulled{repository.text(), digest, std::string(key.tag)}, Counted{}).first;
+    found = shard.counts.emplace(PullKey{repository.text(), digest, std::string(key.tag)}, PullEntry{}).first;
   }
   ++found->second.count.pulls;
   found->second.count.last_ms = now;
 }
 
-// Into pending_: what is due, or all. References become due together, when an hour of the wall clock ends, so that a
-// repository's record is written once for all of them and all nodes; if that clock is set back, an hour after the last
-// time. Forgets what was not pulled since, sooner where room is short: its next pull is a first one again.
+// Moves the counts that are due, or all counts, to `pending_`. All references become due when the wall-clock hour
+// changes, so that a repository's record is rewritten once for all references and nodes. If the wall clock is set back,
+// a reference is due one hour after its last report. A reference that was not pulled since its last report is evicted
+// when it is due, or earlier if the shard is filling up. Its next pull then counts as a first pull.
 void Counters::gather(bool all) {
   const io::MonotonicTime now = ports_.clock.monotonic();
-  const std::int64_t hour = ports_.clock.wall().time_since_epoch() / tell_again;
+  const std::int64_t hour = ports_.clock.wall().time_since_epoch() / report_interval;
   for (Shard& shard : shards_) {
     const MutexLock guard(shard.mutex);
-    const bool full = shard.counts.size() >= max_counted;  // then all is told, and room is made at the next time
+    const bool full = shard.counts.size() >= max_counted;  // Report everything, so that the next call can evict.
     for (auto entry = shard.counts.begin(); entry != shard.counts.end();) {
-      Counted& one = entry->second;
-      const bool due = all || full || !one.told || one.told->hour != hour || now - one.told->at >= tell_again;
+      PullEntry& one = entry->second;
+      const bool due = all || full || !one.last_report || one.last_report->hour != hour ||
+                       now - one.last_report->at >= report_interval;
       if (one.count.pulls == 0 && (due || shard.counts.size() > max_counted / 2)) {
         entry = shard.counts.erase(entry);
         continue;
@@ -57,23 +59,23 @@ void Counters::gather(bool all) {
       if (due) {
         catalog::add_pulls(pending_, entry->first.repository, entry->first.digest.text(), entry->first.tag, one.count);
         one.count.pulls = 0;
-        one.told = Told{.hour = hour, .at = now};
+        one.last_report = LastReport{.hour = hour, .at = now};
       }
       ++entry;
     }
   }
 }
 
-// Ids ascend, so that the batch under way is folded last, and is among those that folded/<node> remembers.
+// Ids ascend, so the batch in flight is folded last and is among those that folded/<node> remembers.
 void Counters::next_batch() {
   constexpr std::size_t digits = 10;
   const std::string number = std::to_string(++last_batch_);
   const std::string zeros(digits - std::min(digits, number.size()), '0');
-  under_way_ = Batch{.id = ports_.boot + "-" + zeros + number, .record = catalog::take_batch(pending_)};
+  in_flight_ = Batch{.id = ports_.boot + "-" + zeros + number, .record = catalog::take_batch(pending_)};
 }
 
 io::Task<Result<void>> Counters::flush() {
-  if (!under_way_ && pending_.empty()) gather(false);
+  if (!in_flight_ && pending_.empty()) gather(false);
   co_return co_await put_gathered(max_flush_batches);
 }
 
@@ -84,14 +86,14 @@ io::Task<Result<void>> Counters::last_flush() {
 
 io::Task<Result<void>> Counters::put_gathered(std::size_t batches) {
   for (std::size_t i = 0; i < batches; ++i) {
-    if (!under_way_ && pending_.empty()) break;
-    if (!under_way_) next_batch();
-    catalog::Planner plan = [node = ports_.node, batch = *under_way_](const catalog::Planning& planning) {
+    if (!in_flight_ && pending_.empty()) break;
+    if (!in_flight_) next_batch();
+    catalog::Planner plan = [node = ports_.node, batch = *in_flight_](const catalog::Planning& planning) {
       return plan_pulls(planning, node, batch.id, batch.record);
     };
     auto put = co_await ports_.catalog.submit(std::move(plan));
     if (!put) co_return std::move(put).error();
-    under_way_.reset();
+    in_flight_.reset();
   }
   co_return Result<void>{};
 }
@@ -124,20 +126,21 @@ io::Task<void> Counters::flush_loop() {
     auto put = co_await flush();
     if (put) continue;
     if (put.error().code == ErrorCode::cancelled) co_return;
-    ports_.log.debug("the counted pulls could not be put; they are kept", {{"error", put.error().message}});
+    ports_.log.debug("failed to commit pull counts; retrying", {{"error", put.error().message}});
   }
 }
 
 io::Task<void> Counters::fold_loop() {
-  io::Duration wait = first_fold;
+  io::Duration wait = idle_fold_interval;
   while (true) {
     auto slept = co_await io::sleep_for(wait);
     if (!slept) co_return;
     auto folded = co_await fold();
-    wait = folded && *folded ? fold_interval : first_fold;
+    wait = folded && *folded ? fold_interval : idle_fold_interval;
     if (folded) continue;
     if (folded.error().code == ErrorCode::cancelled) co_return;
-    ports_.log.debug("the counted pulls could not be folded", {{"error", folded.error().message}});
+    ports_.log.debug("failed to fold pull counts into repository statistics; retrying",
+                     {{"error", folded.error().message}});
   }
 }
 

@@ -1,14 +1,18 @@
-// Counters: counts pulls in memory, puts them as batches every flush_interval if there was any, and, as leader of the
-// task "pulls", folds all nodes' batches into stats/<name> (catalog/plan/counter_plan.h). Whatever becomes of a commit, a
-// batch is counted once; a crash loses at most what was not put yet.
+// Counters counts manifest pulls in memory and commits them in batches every `flush_interval`. The leader of the task
+// "pulls" folds the batches of all nodes into the records stats/<name> (see catalog/plan/counter_plan.h). Each batch is
+// counted exactly once, whatever the outcome of a commit. A crash loses at most the counts that were not committed yet.
 //
-// A fold writes a repository's whole record anew (59 KB, if full), and etcd keeps a day of history within its quota. So
-// a first pull is put at once, and further ones of that reference when the next hour begins, on all nodes together. A
-// day's history, with 3 nodes: 15 MB for 100 repositories with 10 references each that are always pulled, 20 MB for
-// 1,000 with one each, 140 MB for 100 full records, 45 MB for 10,000 different references of one repository.
+// A fold rewrites a repository's whole record (up to 59 KB), and etcd must fit a day of history into its quota.
+// Therefore only the first pull of a reference is committed at once. Further pulls are committed at the start of the
+// next hour, by all nodes together. With 3 nodes, a day of history takes:
 //
-// Thread rule: count_pull() from any thread; the rest on one executor. What is given outlives it; close the scope
-// first, then last_flush().
+//  - 15 MB for 100 repositories with 10 constantly pulled references each,
+//  - 20 MB for 1,000 repositories with one such reference each,
+//  - 140 MB for 100 full records,
+//  - 45 MB for 10,000 different references in one repository.
+//
+// Thread safety: count_pull() may be called from any thread. Call the other methods on one executor. The objects in
+// Ports must outlive this object. At shutdown, close the scope and then call last_flush().
 #pragma once
 
 #include <array>
@@ -18,26 +22,28 @@
 #include <unordered_map>
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "catalog/plan/counter_plan.h"
 #include "catalog/pull_counter.h"
 #include "io/clock.h"
 #include "io/scope.h"
 #include "jobs/task_leader.h"
-#include "base/mutex.h"
 
 namespace hansa::maintenance {
 
 inline constexpr io::Duration flush_interval = std::chrono::seconds(5);
-inline constexpr io::Duration tell_again = std::chrono::hours(1);  // for a reference that keeps being pulled
+// How often the count of a constantly pulled reference is committed.
+inline constexpr io::Duration report_interval = std::chrono::hours(1);
 inline constexpr io::Duration fold_interval = std::chrono::minutes(2);
-inline constexpr io::Duration first_fold = std::chrono::seconds(10);  // after one with nothing to fold
-// A pull is in stats/<name> by then, so what was pulled longer ago was not pulled since.
-inline constexpr io::Duration told_late = tell_again + 5 * fold_interval;
-inline constexpr std::size_t max_flush_batches = 16;  // at a time; the rest follows
-inline constexpr int max_folds = 50;                  // commits at a time
-inline constexpr std::size_t max_counted = 10'000;    // references in memory per shard; further ones are not counted
-inline constexpr io::Duration last_flush_limit = std::chrono::seconds(2);  // of a clean stop
+// At startup, and after a fold that found no batches.
+inline constexpr io::Duration idle_fold_interval = std::chrono::seconds(10);
+// The longest expected delay until a pull appears in stats/<name>. Retention subtracts it from the age of a pull.
+inline constexpr io::Duration max_report_delay = report_interval + 5 * fold_interval;
+inline constexpr std::size_t max_flush_batches = 16;  // Per flush; the rest waits for the next one.
+inline constexpr int max_folds = 50;                  // Commits per call of fold().
+inline constexpr std::size_t max_counted = 10'000;    // References per shard; pulls of further references are dropped.
+inline constexpr io::Duration last_flush_limit = std::chrono::seconds(2);  // The deadline of last_flush() at shutdown.
 
 class Counters final : public catalog::PullCounter {
  public:
@@ -47,37 +53,39 @@ class Counters final : public catalog::PullCounter {
     io::Clock& clock;
     Logger& log;
     std::string node;
-    std::string boot;  // nonce of this start: ids of batches are never used again
+    std::string boot;  // The nonce of this process start, which makes batch ids unique.
   };
   explicit Counters(Ports ports);
 
   void count_pull(const oci::RepositoryName& repository, const oci::Digest& digest, const oci::Tag* tag) override;
 
+  // Starts the flush and fold loops in `scope`.
   void run(io::TaskScope& scope);
-  // Puts what is due. On an error it is kept, and put by a later call.
+  // Commits the counts that are due. After an error they are kept for a later call.
   io::Task<Result<void>> flush();
-  // Puts all that was counted: of a clean stop.
+  // Commits all counts, whether or not they are due. Used at a clean shutdown.
   io::Task<Result<void>> last_flush();
-  // Folds what lies there, if this node leads.
+  // Folds the pending batches if this node is the leader. Returns false if there were none.
   io::Task<Result<bool>> fold();
-  std::uint64_t not_counted() const { return not_counted_; }  // pulls over max_counted, since the start
+  // Returns how many pulls this process has dropped because of `max_counted`.
+  std::uint64_t not_counted() const { return not_counted_; }
 
  private:
-  struct Pulled {
+  struct PullKey {
     std::string repository;
     oci::Digest digest;
     std::string tag;
   };
-  struct PulledRef {
+  struct PullKeyView {
     std::string_view repository;
     const oci::Digest& digest;
     std::string_view tag;
   };
   struct Hash {
     using is_transparent = void;
-    std::size_t operator()(const PulledRef& key) const noexcept;
-    std::size_t operator()(const Pulled& key) const noexcept {
-      return (*this)(PulledRef{key.repository, key.digest, key.tag});
+    std::size_t operator()(const PullKeyView& key) const noexcept;
+    std::size_t operator()(const PullKey& key) const noexcept {
+      return (*this)(PullKeyView{key.repository, key.digest, key.tag});
     }
   };
   struct Equal {
@@ -87,17 +95,17 @@ class Counters final : public catalog::PullCounter {
       return a.digest == b.digest && a.repository == b.repository && a.tag == b.tag;
     }
   };
-  struct Told {
-    std::int64_t hour = 0;  // of the wall clock
+  struct LastReport {
+    std::int64_t hour = 0;  // Hours since the epoch on the wall clock.
     io::MonotonicTime at;
   };
-  struct Counted {
-    catalog::PullCount count;  // since it was told
-    std::optional<Told> told;
+  struct PullEntry {
+    catalog::PullCount count;  // Pulls since the last report.
+    std::optional<LastReport> last_report;
   };
   struct alignas(64) Shard {
     Mutex mutex;
-    std::unordered_map<Pulled, Counted, Hash, Equal> counts;
+    std::unordered_map<PullKey, PullEntry, Hash, Equal> counts HANSA_GUARDED_BY(mutex);
   };
   struct Batch {
     std::string id;
@@ -114,8 +122,8 @@ class Counters final : public catalog::PullCounter {
   jobs::TaskLeader leader_;
   std::array<Shard, 16> shards_;
   std::atomic<std::uint64_t> not_counted_ = 0;
-  catalog::PullsOf pending_;        // gathered, in no batch yet
-  std::optional<Batch> under_way_;  // not known to be put
+  catalog::PullsByRepository pending_;  // Gathered counts that are not in a batch yet.
+  std::optional<Batch> in_flight_;      // The batch that is not yet known to be committed.
   std::uint64_t last_batch_ = 0;
 };
 

@@ -1,11 +1,11 @@
-// Alarms hold back what cannot be undone, so they outlive the process: in a file beside the view, which is durable
-// before the view forgets what raised them.
+// Alarms of EtcdStore. An alarm blocks irreversible actions such as deleting blobs, so it must survive a restart. It is
+// stored in a file next to the view, and that file is synced before the view that raised the alarm is discarded.
 #include "meta/etcd/store_impl.h"
 
 namespace hansa::meta::etcd {
 namespace {
 
-constexpr std::size_t longest_alarm = 32;
+constexpr std::size_t max_alarm_bytes = 32;
 
 }  // namespace
 
@@ -13,41 +13,44 @@ std::string EtcdStore::alarm_file() const {
   return options_.view.path + ".alarm";
 }
 
-Result<void> EtcdStore::sync_alarm() {
+Result<void> EtcdStore::sync_alarm_directory() {
   return disk_.sync_directory(options_.view.path.substr(0, options_.view.path.rfind('/')));
 }
 
-void EtcdStore::raise(std::string_view alarm, std::string_view what) {
-  bool fresh = false;
-  note([&](StoreHealth& health) {
-    fresh = health.alarm != alarm && health.alarm != "rewound";
-    // Whoever clears a lesser one must not clear this with it: only it says that what was acknowledged may be lost.
+void EtcdStore::raise_alarm(std::string_view alarm, std::string_view message) {
+  bool is_new = false;
+  update_health([&](StoreHealth& health) {
+    is_new = health.alarm != alarm && health.alarm != "rewound";
+    // A "rewound" alarm is never replaced. Only it signals that acknowledged commits may be lost, so clearing a less
+    // severe alarm must not clear it too.
     if (health.alarm != "rewound") health.alarm = std::string(alarm);
-    ++raised_;
+    health_mutex_.assume_held();
+    ++alarms_raised_;
   });
-  if (fresh) log_.error(what, {{"alarm", std::string(alarm)}});
+  if (is_new) log_.error(message, {{"alarm", std::string(alarm)}});
 }
 
-Result<void> EtcdStore::recall_alarm() {
+Result<void> EtcdStore::load_alarm() {
   auto file = disk_.open(alarm_file(), io::OpenMode::read);
   if (!file && file.error().code == ErrorCode::not_found) return {};
-  if (!file) return std::move(file).error().with_context("an alarm may stand");
-  std::string alarm(longest_alarm, '\0');
+  if (!file) return std::move(file).error().with_context("failed to check for a persisted alarm");
+  std::string alarm(max_alarm_bytes, '\0');
   HANSA_TRY(const std::size_t length, (*file)->read(0, std::as_writable_bytes(std::span(alarm))));
   alarm.resize(length);
-  // Power went between its name and its word: that it is there says enough.
+  // The power failed after the file was created but before its content was synced. Assume the most severe alarm.
   if (alarm.empty() || alarm.front() == '\0') alarm = "rewound";
-  raise(alarm, "an alarm stands since before this start; no bytes are removed until it is cleared");
+  raise_alarm(alarm,
+              "an alarm from before this start is still active; no blob data is deleted until the alarm is cleared");
   const MutexLock guard(health_mutex_);
-  kept_alarm_ = alarm;
+  persisted_alarm_ = alarm;
   return {};
 }
 
-io::Task<Result<void>> EtcdStore::keep_alarm() {
+io::Task<Result<void>> EtcdStore::persist_alarm() {
   std::string alarm;
   {
     const MutexLock guard(health_mutex_);
-    if (health_.alarm == kept_alarm_) co_return Result<void>{};
+    if (health_.alarm == persisted_alarm_) co_return Result<void>{};
     alarm = health_.alarm;
   }
   auto write = [this, &alarm]() -> Result<void> {
@@ -55,11 +58,11 @@ io::Task<Result<void>> EtcdStore::keep_alarm() {
     HANSA_CHECK(file->truncate(0));
     HANSA_CHECK(file->write(0, as_bytes(alarm)));
     HANSA_CHECK(file->sync());
-    return sync_alarm();
+    return sync_alarm_directory();
   };
   HANSA_CO_CHECK(co_await feed_thread_.run(std::move(write)));
   const MutexLock guard(health_mutex_);
-  kept_alarm_ = alarm;
+  persisted_alarm_ = alarm;
   co_return Result<void>{};
 }
 
@@ -67,27 +70,27 @@ io::Task<Result<void>> EtcdStore::clear_alarm() {
   std::uint64_t before = 0;
   {
     const MutexLock guard(health_mutex_);
-    before = raised_;
-    kept_alarm_.clear();  // whoever raises it from here on writes it again
+    before = alarms_raised_;
+    persisted_alarm_.clear();  // An alarm raised from now on must be written again.
   }
-  auto forget = [this]() -> Result<void> {
+  auto remove_file = [this]() -> Result<void> {
     auto removed = disk_.remove(alarm_file());
     if (!removed && removed.error().code != ErrorCode::not_found) return removed;
-    return sync_alarm();
+    return sync_alarm_directory();
   };
-  auto forgotten = co_await feed_thread_.run(std::move(forget));
+  auto cleared = co_await feed_thread_.run(std::move(remove_file));
   {
     const MutexLock guard(health_mutex_);
-    kept_alarm_.clear();
-    if (forgotten && raised_ == before) {
+    persisted_alarm_.clear();
+    if (cleared && alarms_raised_ == before) {
       health_.alarm.clear();
-      co_return forgotten;
+      co_return cleared;
     }
   }
-  // It stands, and does so over a restart too.
-  HANSA_CO_CHECK(co_await keep_alarm());
-  if (!forgotten) co_return forgotten;
-  co_return make_error(ErrorCode::conflict, "the alarm was raised again meanwhile: " + health().alarm);
+  // The alarm is still active, so it must be persisted again.
+  HANSA_CO_CHECK(co_await persist_alarm());
+  if (!cleared) co_return cleared;
+  co_return make_error(ErrorCode::conflict, "the alarm was raised again while it was being cleared: " + health().alarm);
 }
 
 }  // namespace hansa::meta::etcd

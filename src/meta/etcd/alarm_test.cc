@@ -1,33 +1,34 @@
-// Stores that went back in time, or that somebody else writes to: the view follows, and the alarm stands.
+// Tests for an etcd that was rolled back or that another program writes to. The view must follow etcd and raise an
+// alarm.
 #include "meta/etcd/testing/store_fixture.h"
 
 namespace hansa::meta::etcd::testing {
 namespace {
 
-TEST_F(EtcdStoreTest, AStoreThatWentBackAndThenPastTheViewWhileItWasAwayIsFoundAndAlarmed) {
+TEST_F(EtcdStoreTest, RollbackIsDetectedAfterEtcdOvertookTheStoppedView) {
   start();
   committed("a", "kept");
   const auto backup = etcd_.save();
-  committed("b", "of the lost time");
+  committed("b", "before the rollback");
   stop();
   etcd_.restore(backup);
-  // Another member goes on from the backup, to the very head version that this view has and further.
+  // Another member continues from the backup and passes the head version of this view.
   auto forked = etcd_.channels()(endpoint("one")).value();
   for (int i = 0; i < 3; ++i) {
     TxnRequest request;
-    request.success.push_back({TxnOperation::Kind::put, "hansa/c", "of the new time", 0});
+    request.success.push_back({TxnOperation::Kind::put, "hansa/c", "after the rollback", 0});
     request.success.push_back({TxnOperation::Kind::put, "hansa/head", head_value("fork" + std::to_string(i), 1), 0});
     ASSERT_TRUE(run(forked->txn(std::move(request), 1s))->succeeded);
   }
   start();
   EXPECT_EQ(store_->health().alarm, "rewound");
   EXPECT_EQ(get("b"), "absent");
-  EXPECT_EQ(get("c"), "of the new time");
-  expect_truth();
+  EXPECT_EQ(get("c"), "after the rollback");
+  expect_view_matches_etcd();
 }
 
-// As `hansa cluster restore` makes it: its revisions begin far ahead, and those of before count as compacted.
-TEST_F(EtcdStoreTest, AClusterMadeOfABackupIsAlarmedAlsoWhenItHasGonePastTheView) {
+// After `hansa cluster restore`, revisions start far ahead and all earlier ones count as compacted.
+TEST_F(EtcdStoreTest, RestoredClusterRaisesAlarmEvenIfAheadOfTheView) {
   start();
   committed("a", "kept");
   auto backup = etcd_.save();
@@ -48,7 +49,7 @@ TEST_F(EtcdStoreTest, AClusterMadeOfABackupIsAlarmedAlsoWhenItHasGonePastTheView
   EXPECT_EQ(store_->health().alarm, "rewound");
 }
 
-TEST_F(EtcdStoreTest, NoBarrierPassesOnAViewThatIsAheadOfARestoredStoreAtStart) {
+TEST_F(EtcdStoreTest, BarrierDoesNotPassOnViewAheadOfRestoredStore) {
   start();
   committed("a", "kept");
   const auto backup = etcd_.save();
@@ -56,12 +57,12 @@ TEST_F(EtcdStoreTest, NoBarrierPassesOnAViewThatIsAheadOfARestoredStoreAtStart) 
   stop();
   etcd_.restore(backup);
   start();
-  EXPECT_EQ(get("b"), "absent") << "the first barrier that passes is of the store as it is";
+  EXPECT_EQ(get("b"), "absent") << "the first successful barrier must reflect the restored store";
   EXPECT_EQ(store_->health().alarm, "rewound");
 }
 
-// What it holds back would be gone after the first restart, and so would what the right backup names.
-TEST_F(EtcdStoreTest, TheAlarmOfARestoreStandsOverRestartsUntilItIsCleared) {
+// Otherwise the first restart would allow deleting the protected blobs, which the correct backup may reference.
+TEST_F(EtcdStoreTest, RollbackAlarmSurvivesRestartsUntilCleared) {
   start();
   const auto backup = etcd_.save();
   committed("a", "lost");
@@ -80,8 +81,8 @@ TEST_F(EtcdStoreTest, TheAlarmOfARestoreStandsOverRestartsUntilItIsCleared) {
   EXPECT_EQ(store_->health().alarm, "");
 }
 
-// Who knows of the foreign write clears that alarm, and would clear the other with it.
-TEST_F(EtcdStoreTest, AForeignWriteDoesNotHideThatTheStoreWasRestored) {
+// Otherwise an operator who clears the expected "foreign" alarm would also clear the rollback alarm.
+TEST_F(EtcdStoreTest, ForeignWriteDoesNotReplaceRollbackAlarm) {
   start();
   const auto backup = etcd_.save();
   committed("a", "lost");
@@ -92,7 +93,7 @@ TEST_F(EtcdStoreTest, AForeignWriteDoesNotHideThatTheStoreWasRestored) {
   EXPECT_EQ(store_->health().alarm, "rewound");
 }
 
-TEST_F(EtcdStoreTest, AnAlarmThatTheDiskDidNotLetGoOfStandsOverARestart) {
+TEST_F(EtcdStoreTest, AlarmSurvivesRestartIfClearingItFailedOnDisk) {
   start();
   const auto backup = etcd_.save();
   committed("a", "lost");
@@ -106,27 +107,27 @@ TEST_F(EtcdStoreTest, AnAlarmThatTheDiskDidNotLetGoOfStandsOverARestart) {
   EXPECT_EQ(store_->health().alarm, "rewound");
 }
 
-TEST_F(EtcdStoreTest, ListenersHearThatMoreIsGoneAfterARestoreThanIsTold) {
+TEST_F(EtcdStoreTest, ListenersGetIncompleteChangeSetAfterRestore) {
   start();
   committed("a", "kept");
   const auto backup = etcd_.save();
   committed("b", "lost");
-  std::map<std::string, std::string> heard;
+  std::map<std::string, std::string> received;
   bool more = false;
-  const auto listener = [&heard, &more](const ChangeSet& changes) {
+  const auto listener = [&received, &more](const ChangeSet& changes) {
     more = more || changes.more;
-    for (const auto& change : changes.changes) heard[change.now.key] = change.deleted ? "gone" : change.now.value;
+    for (const auto& change : changes.changes) received[change.now.key] = change.deleted ? "gone" : change.now.value;
   };
   const auto following = store_->follow(store_->snapshot().value()->revision(), listener).value();
   etcd_.restore(backup);
   pass();
   EXPECT_EQ(store_->health().alarm, "rewound");
   EXPECT_TRUE(more);
-  EXPECT_EQ(heard["a"], "kept");
-  expect_truth();
+  EXPECT_EQ(received["a"], "kept");
+  expect_view_matches_etcd();
 }
 
-TEST_F(EtcdStoreTest, AForeignWriterRaisesTheAlarmAndIsShownAsTheTruth) {
+TEST_F(EtcdStoreTest, ForeignWriteRaisesAlarmAndIsAppliedToTheView) {
   start();
   committed("a", "1");
   etcd_.put_foreign("elsewhere/x", "not ours");

@@ -1,4 +1,5 @@
-// Barriers, shared and paced.
+// Barriers of EtcdStore. Concurrent barriers form a round that shares one read of `head`, and the rate of rounds is
+// limited.
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -7,39 +8,41 @@
 namespace hansa::meta::etcd {
 namespace {
 
-constexpr io::Duration gap_per_member = std::chrono::microseconds(200);  // between barriers (T3)
+// Minimum time between two rounds, per cluster member. It bounds the total load on etcd (T3).
+constexpr io::Duration gap_per_member = std::chrono::microseconds(200);
 constexpr io::Duration gap_per_member_by_log = std::chrono::milliseconds(2);
-// A busy node waits a little for those who come back at once, so that a read is shared by twice as many.
-constexpr io::Duration return_per_waiter = std::chrono::microseconds(27);
-constexpr io::Duration longest_return = std::chrono::microseconds(2500);
-constexpr int looks_per_deadline = 12;             // for waiters whose deadline has passed
-constexpr std::string_view absent_key = "absent";  // nobody puts it
-constexpr int waits_for_view = 3;                  // parts of a barrier's deadline
+// After a round, a busy node waits briefly for its callers to send their next request. This doubles the number of
+// callers that share one read.
+constexpr io::Duration linger_per_waiter = std::chrono::microseconds(27);
+constexpr io::Duration max_linger = std::chrono::microseconds(2500);
+constexpr int expiry_checks_per_deadline = 12;     // How often expired waiters are checked for.
+constexpr std::string_view absent_key = "absent";  // This key is never written.
+constexpr int waits_for_view = 3;                  // The barrier deadline is divided into this many waits for the view.
 
-Error out_of_reach(const Error& cause) {
+Error unreachable_error(const Error& cause) {
   return make_error(ErrorCode::unavailable,
-                    "the metadata store cannot be reached now; try again later (" + cause.message + ")");
+                    "the metadata store is unreachable; try again later (" + cause.message + ")");
 }
 
-Error view_waits() {
+Error view_outdated_error() {
   return make_error(ErrorCode::unavailable, "this node's view of the metadata is not up to date; try again soon");
 }
 
-Error view_lags() {
-  return make_error(ErrorCode::unavailable, "this node's view of the metadata lags behind; try again soon");
+Error view_lagging_error() {
+  return make_error(ErrorCode::unavailable, "this node's view of the metadata is lagging; try again soon");
 }
 
 }  // namespace
 
-io::Task<Result<Fence>> EtcdStore::barrier() {
-  auto known = admitted();
-  if (waiting_.size() + admitting_ >= options_.max_waiting) {
+io::Task<Result<BarrierResult>> EtcdStore::barrier() {
+  auto known = known_availability();
+  if (waiting_.size() + awaiting_probe_ >= options_.max_waiting) {
     co_return make_error(ErrorCode::too_many, "too many requests wait for the metadata; try again");
   }
   if (!known) {
-    ++admitting_;
-    known = co_await admit();
-    --admitting_;
+    ++awaiting_probe_;
+    known = co_await wait_until_available();
+    --awaiting_probe_;
   }
   HANSA_CO_CHECK(*std::move(known));
   co_return co_await waiting_.wait(clock_.monotonic() + options_.barrier_deadline);
@@ -49,12 +52,12 @@ io::Task<Result<void>> EtcdStore::wait_for_waiters(BarrierQueue::Ticket after) {
   auto wait = io::wait_for<bool>([this, after](io::Completion<bool> done) -> io::Work {
     waiting_.when_after(after, [done] { done.complete(true); });
     return [this, done] {
-      waiting_.forget_wake();
+      waiting_.cancel_wake();
       done.complete(false);
     };
   });
-  const bool came = co_await wait;
-  if (!came) co_return make_error(ErrorCode::cancelled, "the wait for waiters was cancelled");
+  const bool arrived = co_await wait;
+  if (!arrived) co_return make_error(ErrorCode::cancelled, "the wait for barrier requests was cancelled");
   co_return Result<void>();
 }
 
@@ -62,14 +65,14 @@ io::Task<void> EtcdStore::barrier_loop() {
   io::TaskContext& context = co_await io::current_context();
   BarrierQueue::Ticket served = 0;
   while (!context.cancelled()) {
-    auto came = co_await wait_for_waiters(served);
-    if (!came) continue;
+    auto arrived = co_await wait_for_waiters(served);
+    if (!arrived) continue;
     const io::MonotonicTime began = clock_.monotonic();
     const Round round{.first = served + 1, .last = waiting_.newest()};
     served = round.last;
     if (!std::exchange(expiring_, true)) scope_.spawn("expire barriers", expire_loop());
     const BarrierQueue::Ticket newest = co_await barrier_round(round);
-    co_await wait_for_return(newest, round.last - round.first + 1);
+    co_await linger(newest, round.last - round.first + 1);
     const io::Duration left = gap_between_rounds() - (clock_.monotonic() - began);
     if (left <= io::Duration::zero()) continue;
     auto slept = co_await io::sleep_for(left);
@@ -82,96 +85,99 @@ io::Duration EtcdStore::gap_between_rounds() const {
   return (by_log_ ? gap_per_member_by_log : gap_per_member) * static_cast<std::int64_t>(options_.members());
 }
 
-// Until as many came as were answered, counted from the answer on: where a read takes longer than they take to come
-// back, those who came meanwhile would else be served by one read, and those who come back now by the next, for ever.
-io::Task<void> EtcdStore::wait_for_return(BarrierQueue::Ticket newest, std::size_t answered) {
+// Waits until as many new callers have arrived as the last round answered, counted from the moment of the answer. If a
+// read takes longer than callers take to return, they would otherwise split permanently into two groups that are served
+// by alternate reads.
+io::Task<void> EtcdStore::linger(BarrierQueue::Ticket newest, std::size_t answered) {
   if (answered < 2) co_return;
-  const io::Duration limit = std::min(return_per_waiter * static_cast<std::int64_t>(answered), longest_return);
+  const io::Duration limit = std::min(linger_per_waiter * static_cast<std::int64_t>(answered), max_linger);
   auto waited = co_await io::with_deadline(limit, wait_for_waiters(newest + answered - 1));
-  static_cast<void>(waited.has_value());  // whoever came is served
+  static_cast<void>(waited.has_value());  // After a timeout the next round serves those that have arrived.
 }
 
-// Runs while anybody waits. Who would pass the deadline before the next look is answered at this one.
+// Runs while there are waiters. A waiter whose deadline would pass before the next check expires at this one.
 io::Task<void> EtcdStore::expire_loop() {
-  const io::Duration step = options_.barrier_deadline / looks_per_deadline;
+  const io::Duration step = options_.barrier_deadline / expiry_checks_per_deadline;
   while (waiting_.size() > 0) {
     auto slept = co_await io::sleep_for(step);
     if (!slept) break;
-    waiting_.expire(clock_.monotonic() + step, gauge_.state().loading ? view_loading() : view_lags());
+    waiting_.expire(clock_.monotonic() + step, progress_.state().loading ? view_loading_error() : view_lagging_error());
   }
   expiring_ = false;
 }
 
-// One read of head for all that wait; who then waits for the view does so beside the next round.
+// Reads `head` once for all waiters of the round. If the view is behind, a separate task waits for it, so that the next
+// round can start.
 io::Task<BarrierQueue::Ticket> EtcdStore::barrier_round(Round round) {
-  // Only a view that was confirmed before the read shows by it whether the store went back.
-  if (gauge_.state().loading) {
-    auto loaded = co_await io::with_deadline(options_.barrier_deadline, gauge_.wait_revision(0));
+  // The read can reveal a rollback only if the view was verified before the read began.
+  if (progress_.state().loading) {
+    auto loaded = co_await io::with_deadline(options_.barrier_deadline, progress_.wait_revision(0));
     if (!loaded) {
-      waiting_.answer(round.first, round.last, view_waits());
+      waiting_.answer(round.first, round.last, view_outdated_error());
       co_return waiting_.newest();
     }
   }
   const io::BootTime began = clock_.boot();
-  const auto before = gauge_.state();
+  const auto before = progress_.state();
   auto head = co_await read_head();
   const BarrierQueue::Ticket newest = waiting_.newest();
-  note([&round](StoreHealth& health) {
+  update_health([&round](StoreHealth& health) {
     health.barriers += round.last - round.first + 1;
     ++health.barrier_reads;
   });
   if (!head) {
     set_reachable(false);
-    waiting_.answer(round.first, round.last, out_of_reach(head.error()));
+    waiting_.answer(round.first, round.last, unreachable_error(head.error()));
     co_return newest;
   }
   set_reachable(true);
-  look_back(before, *head);
-  auto state = gauge_.state();
-  if (!state.loading && state.head.version >= head->version && !knows(*head)) {
-    give_up_view();
-    state = gauge_.state();
+  check_for_rollback(before, *head);
+  auto state = progress_.state();
+  if (!state.loading && state.head.version >= head->version && !matches_history(*head)) {
+    handle_rollback();
+    state = progress_.state();
   }
   if (!state.loading && (state.head.version >= head->version || mutant(Mutant::barrier_ignores_head))) {
-    passed(round, began, state.revision);
+    complete_round(round, began, state.revision);
     co_return newest;
   }
-  scope_.spawn("barrier", pass(*std::move(head), round, began));
+  scope_.spawn("barrier", wait_for_view(*std::move(head), round, began));
   co_return newest;
 }
 
-// A view that has what a later read saw has all that earlier ones saw.
-void EtcdStore::passed(const Round& round, io::BootTime began, Revision revision) {
-  note([began](StoreHealth& health) {
+// Also completes earlier rounds, because a view that has caught up with this read has caught up with all earlier ones.
+void EtcdStore::complete_round(const Round& round, io::BootTime began, Revision revision) {
+  update_health([began](StoreHealth& health) {
     health.passed_once = true;
     health.last_barrier = std::max(health.last_barrier, began);
   });
-  waiting_.answer(0, round.last, Fence{.revision = revision, .round = ++answered_rounds_});
+  waiting_.answer(0, round.last, BarrierResult{.revision = revision, .round = ++answered_rounds_});
 }
 
-io::Task<void> EtcdStore::pass(HeadRead head, Round round, io::BootTime began) {
+io::Task<void> EtcdStore::wait_for_view(HeadRead head, Round round, io::BootTime began) {
   for (int i = 0; i < waits_for_view; ++i) {
-    const Revision stood = gauge_.state().revision;
+    const Revision previous = progress_.state().revision;
     auto reached =
-        co_await io::with_deadline(options_.barrier_deadline / waits_for_view, gauge_.wait_version(head.version));
-    if (reached && knows(head)) {
-      passed(round, began, *reached);
+        co_await io::with_deadline(options_.barrier_deadline / waits_for_view, progress_.wait_version(head.version));
+    if (reached && matches_history(head)) {
+      complete_round(round, began, *reached);
       co_return;
     }
     if (reached) {
-      give_up_view();
+      handle_rollback();
       continue;
     }
     if (reached.error().code != ErrorCode::timeout) {
       waiting_.answer(round.first, round.last, std::move(reached).error());
       co_return;
     }
-    // The newest event may be lost, or the stream dead: what the view lacks is asked for again.
-    if (gauge_.state().revision == stood && !gauge_.state().loading) {
+    // The newest event may have been lost or the stream may be dead. Reopening the watch requests the missing events
+    // again.
+    if (progress_.state().revision == previous && !progress_.state().loading) {
       interrupt_older(options_.barrier_deadline);
     }
   }
-  waiting_.answer(round.first, round.last, view_waits());
+  waiting_.answer(round.first, round.last, view_outdated_error());
 }
 
 // ---- head -------------------------------------------------------------------------------------------------------
@@ -184,12 +190,13 @@ io::Task<Result<EtcdStore::HeadRead>> EtcdStore::read_head() {
 io::Task<Result<EtcdStore::HeadRead>> EtcdStore::read_head_at(Channel& channel, io::Duration deadline) {
   Header header;
   RangeReply head;
-  if (endpoints_.trusts(channel)) {
+  if (endpoints_.has_linearizable_reads(channel)) {
     HANSA_CO_TRY(head, co_await channel.range({.key = key(head_key), .end = {}}, deadline));
     header = head.header;
   } else {
-    HANSA_CO_TRY(TxnReply reply, co_await channel.txn(head_through_the_log(), deadline));
-    if (reply.ranges.empty()) co_return make_error(ErrorCode::internal, "etcd did not show the key that was asked for");
+    HANSA_CO_TRY(TxnReply reply, co_await channel.txn(head_read_via_log(), deadline));
+    if (reply.ranges.empty())
+      co_return make_error(ErrorCode::internal, "etcd's transaction response lacks the requested key");
     head = std::move(reply.ranges.front());
     header = reply.header;
   }
@@ -201,29 +208,33 @@ io::Task<Result<EtcdStore::HeadRead>> EtcdStore::read_head_at(Channel& channel, 
   co_return out;
 }
 
-// A transaction that could write goes through the log of every etcd and is answered where it is applied. This one
-// removes what is never there: it makes no revision, tells no watch, takes no space, and passes where there is none.
-TxnRequest EtcdStore::head_through_the_log() const {
+// Builds a transaction that reads `head` through the Raft log. In every version of etcd, a transaction that may write
+// goes through the log and is answered when it is applied. This one deletes a key that never exists, so it creates no
+// revision, triggers no watch, uses no space and succeeds even when etcd is full.
+TxnRequest EtcdStore::head_read_via_log() const {
   TxnRequest request;
   request.success.push_back({.kind = TxnOperation::Kind::remove, .key = key(absent_key), .value = {}, .lease = 0});
   request.success.push_back({.kind = TxnOperation::Kind::range, .key = key(head_key), .value = {}, .lease = 0});
   return request;
 }
 
-// A store that shows less than the view had when it was asked: it was restored behind our back (H2). What the view has
-// got since then says nothing: the feed may bring the next commit sooner than the answer comes.
-void EtcdStore::look_back(const ViewGauge::State& before, const HeadRead& head) {
-  if (before.loading || gauge_.state().loading) return;
-  note([&head](StoreHealth& health) { health.target = std::max(health.target, head.revision); });
-  if (!went_back(before.head, before.revision, head.version, head.operation, head.revision)) return;
-  give_up_view();
+// If etcd is behind the state that the view had before the read, etcd was restored from a backup (H2). The current
+// state of the view cannot be used, because the watch may deliver a newer commit before the response to the read
+// arrives.
+void EtcdStore::check_for_rollback(const ViewProgress::State& before, const HeadRead& head) {
+  if (before.loading || progress_.state().loading) return;
+  update_health([&head](StoreHealth& health) { health.target = std::max(health.target, head.revision); });
+  if (!was_rolled_back(before.head, before.revision, head.version, head.operation, head.revision)) return;
+  handle_rollback();
 }
 
-void EtcdStore::give_up_view() {
-  auto stopped = gauge_.state();
-  stopped.loading = true;  // nothing is answered from it any more
-  gauge_.set(stopped);
-  raise("rewound", "the metadata store went back in time (restored?); this node's view is discarded and loaded anew");
+void EtcdStore::handle_rollback() {
+  auto stopped = progress_.state();
+  stopped.loading = true;  // Stops serving reads from the view.
+  progress_.set(stopped);
+  raise_alarm("rewound",
+              "the metadata store was rolled back, probably by a restore from a backup; reloading this node's view, "
+              "and deleting no blob data until the alarm is cleared");
   must_discard_ = true;
   must_load_ = true;
   interrupt();

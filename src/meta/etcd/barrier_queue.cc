@@ -6,7 +6,8 @@
 namespace hansa::meta::etcd {
 namespace {
 
-constexpr std::size_t most_at_once = 64;  // resumed by one post, so that an executor's other work gets its turn
+// Limits the waiters that one post resumes, so that other work on the executor is not starved.
+constexpr std::size_t max_batch_size = 64;
 
 }  // namespace
 
@@ -31,7 +32,7 @@ void BarrierQueue::leave(Wait& wait) {
   Batches batches;
   {
     const MutexLock guard(mutex_);
-    if (wait.ticket_ == 0) return;  // answered, and about to resume
+    if (wait.ticket_ == 0) return;  // Already answered and about to resume.
     take(wait, make_error(ErrorCode::cancelled, "the wait for the metadata was cancelled"), batches);
   }
   resume(batches);
@@ -49,7 +50,7 @@ void BarrierQueue::when_after(Ticket ticket, io::Work wake) {
   wake();
 }
 
-void BarrierQueue::forget_wake() {
+void BarrierQueue::cancel_wake() {
   const MutexLock guard(mutex_);
   wake_ = nullptr;
 }
@@ -109,9 +110,9 @@ void BarrierQueue::take(Wait& wait, const Answer& answer, Batches& batches) {
   unlink(wait);
   wait.answer_.emplace(answer);
   io::Executor* const executor = &wait.context_->executor();
-  // The newest batch of an executor stands behind its full ones.
+  // Only the last batch of an executor can have space left.
   const auto newest = std::ranges::find(batches.rbegin(), batches.rend(), executor, &Batch::executor);
-  if (newest == batches.rend() || newest->count == most_at_once) {
+  if (newest == batches.rend() || newest->count == max_batch_size) {
     batches.push_back({.executor = executor, .first = &wait, .last = &wait, .count = 1});
     return;
   }
@@ -124,7 +125,7 @@ void BarrierQueue::resume(const Batches& batches) {
   for (const Batch& batch : batches) {
     batch.executor->post([first = batch.first] {
       for (Wait* at = first; at != nullptr;) {
-        Wait* const next = at->next_;  // resuming ends `at`
+        Wait* const next = at->next_;  // Resuming destroys `at`.
         at->resume();
         at = next;
       }

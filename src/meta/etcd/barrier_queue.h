@@ -1,9 +1,10 @@
-// BarrierQueue: who waits for a barrier, first come first served. Every read of a tag passes here, so waiting costs no
-// allocation, no timer and no task of its own: a waiter is a link in a list that lives in the waiting coroutine, all of
-// one round are answered by one post to each executor, and their deadline is looked after for all at once.
+// BarrierQueue is the FIFO queue of callers that wait for a barrier. Every read of a tag passes through it, so a waiter
+// needs no allocation, timer or task. Each waiter is a node of an intrusive list and is stored in the waiting
+// coroutine. The waiters of a round are resumed in batches per executor, and one caller of expire() enforces all
+// deadlines.
 //
-// Thread rule: wait() is awaited on any executor; all else may be called from any thread. A waiter resumes on its own
-// executor, never inside a call of this class. The queue outlives who waits in it.
+// Thread safety: wait() may be awaited on any executor, and all other methods may be called from any thread. A waiter
+// resumes on its own executor, never inside a call to this class. The queue must outlive its waiters.
 #pragma once
 
 #include <coroutine>
@@ -11,20 +12,21 @@
 #include <optional>
 #include <vector>
 
+#include "base/mutex.h"
 #include "base/result.h"
 #include "io/executor.h"
 #include "io/task.h"
 #include "meta/store.h"
-#include "base/mutex.h"
 
 namespace hansa::meta::etcd {
 
 class BarrierQueue {
  public:
-  using Answer = Result<Fence>;
-  using Ticket = std::uint64_t;  // the order of arrival, from 1
+  using Answer = Result<BarrierResult>;
+  using Ticket = std::uint64_t;  // Numbers the waiters in order of arrival, starting at 1.
 
-  // Awaited once, where it was made: co_await queue.wait(deadline). Cancellation answers ErrorCode::cancelled.
+  // The awaitable that wait() returns. Await it once and in place: `co_await queue.wait(deadline)`. Cancellation yields
+  // ErrorCode::cancelled.
   class [[nodiscard]] Wait final : private io::Waiting {
    public:
     Wait(BarrierQueue& queue, io::MonotonicTime deadline) : queue_(queue), deadline_(deadline) {}
@@ -38,7 +40,7 @@ class BarrierQueue {
       handle_ = self;
       context_->begin_wait(*this);
       queue_.enter(*this);
-      // Another thread may have answered by now, but this one resumes later.
+      // Another thread may already have answered, but the coroutine resumes only after this function returns.
       if (context_->cancelled()) cancel_wait();
     }
     Answer await_resume() { return *std::move(answer_); }
@@ -55,31 +57,34 @@ class BarrierQueue {
     const io::MonotonicTime deadline_;
     io::TaskContext* context_ = nullptr;
     std::coroutine_handle<> handle_;
-    // Under the queue's lock while it waits; `next_` then links those that resume together.
-    Ticket ticket_ = 0;  // 0: does not wait any more
+    // The queue's mutex protects these fields while the waiter is queued. Afterwards `next_` links the waiters of one
+    // Batch.
+    Ticket ticket_ = 0;  // 0 once the waiter has left the queue.
     Wait* previous_ = nullptr;
     Wait* next_ = nullptr;
     std::optional<Answer> answer_;
   };
 
-  // Waits that begin later must not have an earlier deadline.
+  // Waits for an answer. `deadline` must not be earlier than that of any previous wait.
   Wait wait(io::MonotonicTime deadline) { return Wait(*this, deadline); }
 
-  // Called once, on the thread of the task that enters, when somebody waits who came after this ticket; at once if so
-  // already. The ticket may be one that is yet to be given. One at a time.
+  // Calls `wake` once, as soon as a waiter with a ticket greater than `ticket` is queued. It runs on the thread of that
+  // waiter, or immediately if there already is one. `ticket` need not have been issued yet. Only one callback can be
+  // registered at a time.
   void when_after(Ticket ticket, io::Work wake);
-  void forget_wake();  // it is not called any more
+  void cancel_wake();  // Unregisters the callback of when_after().
 
-  Ticket newest() const;  // of all that ever waited
+  Ticket newest() const;  // Returns the last ticket issued.
   std::size_t size() const;
+  // Resumes the waiters with tickets in [first, last].
   void answer(Ticket first, Ticket last, const Answer& answer);
-  // Answers all, and at once whoever comes later.
+  // Resumes all current waiters, and all future ones immediately.
   void end(const Answer& answer);
-  // Answers all whose deadline is `now` or before.
+  // Fails all waiters whose deadline is at or before `now`.
   void expire(io::MonotonicTime now, const Error& error);
 
  private:
-  // Who resumes together on one executor.
+  // Waiters that one post to an executor resumes.
   struct Batch {
     io::Executor* executor = nullptr;
     Wait* first = nullptr;
@@ -89,18 +94,18 @@ class BarrierQueue {
   using Batches = std::vector<Batch>;
   void enter(Wait& wait);
   void leave(Wait& wait);
-  void unlink(Wait& wait);                                        // under the lock
-  void take(Wait& wait, const Answer& answer, Batches& batches);  // under the lock
+  void unlink(Wait& wait) HANSA_REQUIRES(mutex_);
+  void take(Wait& wait, const Answer& answer, Batches& batches) HANSA_REQUIRES(mutex_);
   static void resume(const Batches& batches);
 
   mutable Mutex mutex_;
-  Wait* first_ = nullptr;
-  Wait* last_ = nullptr;
-  std::size_t size_ = 0;
-  Ticket newest_ = 0;
-  io::Work wake_;
-  Ticket wake_after_ = 0;
-  std::optional<Answer> end_;
+  Wait* first_ HANSA_GUARDED_BY(mutex_) = nullptr;
+  Wait* last_ HANSA_GUARDED_BY(mutex_) = nullptr;
+  std::size_t size_ HANSA_GUARDED_BY(mutex_) = 0;
+  Ticket newest_ HANSA_GUARDED_BY(mutex_) = 0;
+  io::Work wake_ HANSA_GUARDED_BY(mutex_);
+  Ticket wake_after_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::optional<Answer> end_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::meta::etcd

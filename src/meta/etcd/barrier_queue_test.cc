@@ -1,4 +1,4 @@
-// Who waits for a barrier is answered once, in order, on its own executor.
+// Tests that each barrier waiter is resumed once, in order, on its own executor.
 #include "meta/etcd/barrier_queue.h"
 
 #include <gtest/gtest.h>
@@ -27,7 +27,7 @@ class BarrierQueueTest : public testing::Test {
         name + ":" + (answer ? std::to_string(answer->revision) : std::string(to_string(answer.error().code))) + " ";
   }
   void settle() {
-    // Waiters have no timers, so nothing but posts is left to run.
+    // Waiters have no timers, so only posted work remains.
     world.run_until_idle();
   }
 
@@ -38,18 +38,18 @@ class BarrierQueueTest : public testing::Test {
   std::string seen;
 };
 
-TEST_F(BarrierQueueTest, AnswersThoseOfOneRoundAndLeavesTheRestWaiting) {
+TEST_F(BarrierQueueTest, AnswersOnlyTheGivenTicketRange) {
   io::TaskScope scope(one);
   for (const auto* name : {"a", "b", "c", "d"}) scope.spawn("waiter", waiter(name));
   settle();
   EXPECT_EQ(queue.newest(), 4U);
-  queue.answer(2, 3, Fence{.revision = 7});
-  EXPECT_EQ(seen, "") << "nobody resumes inside the call";
+  queue.answer(2, 3, BarrierResult{.revision = 7});
+  EXPECT_EQ(seen, "") << "waiters must not resume inside answer()";
   settle();
   EXPECT_EQ(seen, "b:7 c:7 ");
   EXPECT_EQ(queue.size(), 2U);
   queue.answer(0, 4, make_error(ErrorCode::unavailable, "away"));
-  queue.answer(0, 4, Fence{.revision = 8});
+  queue.answer(0, 4, BarrierResult{.revision = 8});
   settle();
   EXPECT_EQ(seen, "b:7 c:7 a:unavailable d:unavailable ");
 }
@@ -63,7 +63,7 @@ TEST_F(BarrierQueueTest, HundredsOnTwoExecutorsAreAllAnsweredOnce) {
     there.spawn("waiter", waiter("y"));
   }
   settle();
-  queue.answer(0, queue.newest(), Fence{.revision = 1});
+  queue.answer(0, queue.newest(), BarrierResult{.revision = 1});
   settle();
   EXPECT_EQ(here.running() + there.running(), 0U);
   EXPECT_EQ(std::ranges::count(seen, 'x'), each);
@@ -77,17 +77,17 @@ TEST_F(BarrierQueueTest, ACancelledWaiterLeavesAtOnceAndAnAnsweredOneKeepsItsAns
   stays.spawn("waiter", waiter("answered"));
   settle();
   leaves.cancel();
-  queue.answer(2, 2, Fence{.revision = 5});
-  stays.cancel();  // too late
+  queue.answer(2, 2, BarrierResult{.revision = 5});
+  stays.cancel();  // Too late to have an effect.
   EXPECT_EQ(queue.size(), 0U);
   settle();
   EXPECT_EQ(seen, "leaves:cancelled answered:5 ");
-  stays.spawn("waiter", waiter("later"));  // of a tree that was cancelled before
+  stays.spawn("waiter", waiter("later"));  // The scope is already cancelled.
   settle();
   EXPECT_EQ(seen, "leaves:cancelled answered:5 later:cancelled ");
 }
 
-TEST_F(BarrierQueueTest, OnlyThoseWhoseDeadlinePassedExpire) {
+TEST_F(BarrierQueueTest, ExpiresOnlyWaitersPastTheirDeadline) {
   io::TaskScope scope(one);
   scope.spawn("waiter", waiter("early", 1s));
   scope.spawn("waiter", waiter("late", 2s));
@@ -100,7 +100,7 @@ TEST_F(BarrierQueueTest, OnlyThoseWhoseDeadlinePassedExpire) {
   EXPECT_EQ(seen, "early:timeout late:unavailable ");
 }
 
-TEST_F(BarrierQueueTest, WhoeverComesAfterTheEndIsAnsweredAtOnce) {
+TEST_F(BarrierQueueTest, WaitAfterEndIsAnsweredImmediately) {
   io::TaskScope scope(one);
   queue.end(make_error(ErrorCode::unavailable, "stopping"));
   scope.spawn("waiter", waiter("a"));
@@ -108,7 +108,7 @@ TEST_F(BarrierQueueTest, WhoeverComesAfterTheEndIsAnsweredAtOnce) {
   EXPECT_EQ(seen, "a:unavailable ");
 }
 
-TEST_F(BarrierQueueTest, WhoWaitsStillIsNoNewcomer) {
+TEST_F(BarrierQueueTest, ExistingWaiterDoesNotTriggerWake) {
   io::TaskScope scope(one);
   scope.spawn("waiter", waiter("a"));
   settle();
@@ -118,11 +118,11 @@ TEST_F(BarrierQueueTest, WhoWaitsStillIsNoNewcomer) {
   scope.spawn("waiter", waiter("b"));
   settle();
   EXPECT_EQ(woken, 1);
-  queue.answer(0, 2, Fence{.revision = 1});
+  queue.answer(0, 2, BarrierResult{.revision = 1});
   settle();
 }
 
-TEST_F(BarrierQueueTest, WakesWhenAsManyCameAsWereWaitedFor) {
+TEST_F(BarrierQueueTest, WakesWhenTheGivenTicketIsExceeded) {
   io::TaskScope scope(one);
   int woken = 0;
   queue.when_after(2, [&woken] { ++woken; });
@@ -133,11 +133,11 @@ TEST_F(BarrierQueueTest, WakesWhenAsManyCameAsWereWaitedFor) {
   scope.spawn("waiter", waiter("c"));
   settle();
   EXPECT_EQ(woken, 1);
-  queue.answer(0, 3, Fence{.revision = 1});
+  queue.answer(0, 3, BarrierResult{.revision = 1});
   settle();
 }
 
-TEST_F(BarrierQueueTest, WakesOnceWhenSomebodyCame) {
+TEST_F(BarrierQueueTest, WakesOnlyOnce) {
   io::TaskScope scope(one);
   int woken = 0;
   queue.when_after(0, [&woken] { ++woken; });
@@ -147,38 +147,38 @@ TEST_F(BarrierQueueTest, WakesOnceWhenSomebodyCame) {
   settle();
   EXPECT_EQ(woken, 1);
   queue.when_after(1, [&woken] { ++woken; });
-  EXPECT_EQ(woken, 2) << "at once, since the second still waits";
-  queue.answer(0, 2, Fence{.revision = 1});
+  EXPECT_EQ(woken, 2) << "the second waiter is still queued, so the callback runs immediately";
+  queue.answer(0, 2, BarrierResult{.revision = 1});
   settle();
   queue.when_after(2, [&woken] { ++woken; });
-  queue.forget_wake();
+  queue.cancel_wake();
   scope.spawn("waiter", waiter("c"));
   settle();
   EXPECT_EQ(woken, 2);
-  queue.answer(0, 3, Fence{.revision = 1});
+  queue.answer(0, 3, BarrierResult{.revision = 1});
   settle();
 }
 
-// For the thread sanitizer: waiters of two real loops against rounds, expiry and cancellation from a third.
+// For the thread sanitizer: two real event loops wait while a third thread answers and expires the waiters.
 TEST(BarrierQueueThreads, EveryWaitOfTwoLoopsEndsWhileAThirdThreadAnswersAndExpires) {
   constexpr int waits = 2000;
   io::asio::EventLoops loops(2);
   BarrierQueue queue;
   std::atomic<int> done = 0;
   std::atomic<int> ended = 0;
-  auto many = [](BarrierQueue* of, std::atomic<int>* count, std::atomic<int>* over) -> io::Task<void> {
+  auto many = [](BarrierQueue* target, std::atomic<int>* count, std::atomic<int>* finished) -> io::Task<void> {
     for (int i = 0; i < waits; ++i) {
-      const auto answer = co_await of->wait(io::MonotonicTime(io::Duration(i)));
+      const auto answer = co_await target->wait(io::MonotonicTime(io::Duration(i)));
       if (answer) ++*count;
     }
-    ++*over;
+    ++*finished;
   };
   std::vector<std::thread> threads;
   for (std::size_t i = 0; i < loops.size(); ++i) {
     threads.emplace_back([&, i] { io::asio::run_and_wait(loops.executor(i), many(&queue, &done, &ended)); });
   }
   for (int i = 0; ended < 2; ++i) {
-    queue.answer(0, queue.newest(), Fence{.revision = 1});
+    queue.answer(0, queue.newest(), BarrierResult{.revision = 1});
     if (i % 16 == 0) queue.expire(io::MonotonicTime(io::Duration(waits)), make_error(ErrorCode::timeout, "late"));
     std::this_thread::yield();
   }

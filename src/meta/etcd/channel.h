@@ -1,13 +1,19 @@
-// Channel: the calls that Hansa makes to one etcd endpoint, as plain values: the seam between the client, which decides
-// (client.h, store.h: fail-over, settling, resume), and the wire (grpc_channel.h, a thin pump). The simulator stands a
-// model of etcd with its warts behind the same seam. Names are those of etcd's v3 API.
+// Channel offers the calls that Hansa makes to one etcd endpoint, with plain structs as arguments. The names follow
+// etcd's v3 API. The interface separates the client logic (store.h: failover, unknown outcomes, resuming watches) from
+// the transport (grpc_channel.h). The simulator implements it with a model of etcd that includes its faults.
 //
-// Errors of every call, besides those it names:
-//   unavailable    nothing was sent, or the server refused before it proposed anything: another endpoint may be asked
-//   ambiguous      it was sent and no answer came (deadline, lost connection): a write happened, or not, or still may
-//   cancelled      the caller's task was cancelled; for a write as ambiguous as the above
-//   unauthenticated, denied, invalid, out_of_space (NOSPACE), too_large, range (compacted; see WatchReply too)
-// Thread rule: call from an executor's thread; results come back there. The channel outlives its calls and watches.
+// Every call can fail with these error codes:
+//   unavailable   The request was not sent, or the server rejected it before proposing it to Raft. It is safe to try
+//                 another endpoint.
+//   ambiguous     The request was sent but no response arrived (deadline, lost connection). A write may have been
+//                 applied, or may still be.
+//   cancelled     The caller's task was cancelled. The outcome of a write is unknown, as for `ambiguous`.
+//   out_of_space  etcd has raised its NOSPACE alarm.
+//   range         The revision was compacted. See also WatchReply::compacted.
+// It can also fail with unauthenticated, denied, invalid and too_large.
+//
+// Thread safety: call from any executor. Results are delivered on the caller's executor. The channel must outlive its
+// calls and watches.
 #pragma once
 
 #include <cstdint>
@@ -27,15 +33,15 @@ namespace hansa::meta::etcd {
 struct Header {
   std::uint64_t cluster = 0;
   std::uint64_t member = 0;
-  Revision revision = 0;  // the store's newest at that moment, as this member knows it
+  Revision revision = 0;  // The newest revision known to the responding member.
   std::uint64_t raft_term = 0;
 };
 
 struct RangeRequest {
   std::string key;
-  std::string end;          // exclusive; empty: the one key
-  std::uint64_t limit = 0;  // 0: none
-  Revision revision = 0;    // 0: the newest
+  std::string end;          // Exclusive. If empty, only `key` is read.
+  std::uint64_t limit = 0;  // 0 means no limit.
+  Revision revision = 0;    // 0 means the newest revision.
   bool serializable = false;
   bool keys_only = false;
   bool count_only = false;
@@ -43,7 +49,7 @@ struct RangeRequest {
 struct RangeReply {
   Header header;
   std::vector<KeyValue> values;
-  std::uint64_t count = 0;  // of all keys in the range
+  std::uint64_t count = 0;  // The number of keys in the range, regardless of the limit.
   bool more = false;
 };
 
@@ -61,34 +67,35 @@ struct TxnOperation {
   LeaseId lease = 0;
 };
 struct TxnRequest {
-  std::vector<TxnCompare> compares;  // all must hold
+  std::vector<TxnCompare> compares;  // All must hold for `success` to run.
   std::vector<TxnOperation> success;
-  std::vector<TxnOperation> failure;  // ranges of single keys, to see what conflicted
+  std::vector<TxnOperation> failure;  // Reads of single keys, to find out which compare failed.
 };
 struct TxnReply {
   Header header;
   bool succeeded = false;
-  std::vector<RangeReply> ranges;  // of the branch taken, in the order of its ranges
+  std::vector<RangeReply> ranges;  // The results of the range operations in the branch that ran, in order.
 };
 
 struct Event {
-  KeyValue now;  // of a delete: key and mod only
+  KeyValue now;  // For a delete, only `key` and `mod` are set.
   bool deleted = false;
 };
 struct WatchReply {
   Header header;
   bool created = false;
   bool canceled = false;
-  Revision compacted = 0;     // with canceled: the history before it is gone
-  std::string reason;         // with canceled
-  bool fragment = false;      // more events of header's revision follow in the next reply
-  std::vector<Event> events;  // of one or more revisions, each whole unless `fragment`
+  Revision compacted = 0;     // If `canceled`: the history before this revision was compacted.
+  std::string reason;         // Set if `canceled`.
+  bool fragment = false;      // More events of the last revision follow in the next reply.
+  std::vector<Event> events;  // Events of one or more revisions. Each revision is complete unless `fragment` is set.
 };
-// One watch on one stream. Dropping it ends it.
+// A watch on its own stream. Destroying it cancels the watch.
 class Watch {
  public:
   virtual ~Watch() = default;
-  // The next reply. unavailable: the stream is broken, open another. One call at a time.
+  // Waits for the next reply. Fails with ErrorCode::unavailable if the stream broke, and the caller must then open
+  // another watch. Only one call may be in progress.
   virtual io::Task<Result<WatchReply>> next() = 0;
 };
 
@@ -106,7 +113,7 @@ struct StatusReply {
 
 struct Member {
   std::uint64_t id = 0;
-  std::string name;  // empty: it never started
+  std::string name;  // Empty if the member has never started.
   std::vector<std::string> peer_urls;
   std::vector<std::string> client_urls;
   bool learner = false;
@@ -114,7 +121,7 @@ struct Member {
 struct MembersReply {
   Header header;
   std::vector<Member> members;
-  std::uint64_t added = 0;  // of member_add
+  std::uint64_t added = 0;  // The id of the new member. Set only by member_add().
 };
 
 struct Alarm {
@@ -127,18 +134,19 @@ class Channel {
   virtual ~Channel() = default;
   virtual io::Task<Result<RangeReply>> range(RangeRequest request, io::Duration deadline) = 0;
   virtual io::Task<Result<TxnReply>> txn(TxnRequest request, io::Duration deadline) = 0;
-  // Events with mod >= `from` of all keys in [key, end). range: compacted already.
+  // Watches the keys in [key, end) for events at or after revision `from`. Fails with ErrorCode::range if that revision
+  // was compacted.
   virtual io::Task<Result<std::unique_ptr<Watch>>> watch(std::string key, std::string end, Revision from) = 0;
 
   virtual io::Task<Result<LeaseId>> lease_grant(io::Duration ttl, io::Duration deadline) = 0;
-  // not_found: the lease has ended.
+  // Renews the lease and returns its new TTL. Fails with ErrorCode::not_found if it has expired.
   virtual io::Task<Result<io::Duration>> lease_keep_alive(LeaseId lease, io::Duration deadline) = 0;
   virtual io::Task<Result<void>> lease_revoke(LeaseId lease, io::Duration deadline) = 0;
 
   virtual io::Task<Result<StatusReply>> status(io::Duration deadline) = 0;
 };
 
-// What only the keeper of a managed etcd does (room voters).
+// The administrative calls that only the supervisor of a managed etcd needs (module managed_etcd).
 class MaintenanceChannel {
  public:
   virtual ~MaintenanceChannel() = default;
@@ -146,34 +154,38 @@ class MaintenanceChannel {
   virtual io::Task<Result<MembersReply>> member_list(io::Duration deadline) = 0;
   virtual io::Task<Result<MembersReply>> member_add(std::string peer_url, bool learner, io::Duration deadline) = 0;
   virtual io::Task<Result<void>> member_remove(std::uint64_t id, io::Duration deadline) = 0;
-  // Where the others reach its voter: a machine that has another address is the same member.
+  // Changes the peer URL of a member, so that a machine keeps its membership when its address changes.
   virtual io::Task<Result<void>> member_update(std::uint64_t id, std::string peer_url, io::Duration deadline) = 0;
   virtual io::Task<Result<void>> member_promote(std::uint64_t id, io::Duration deadline) = 0;
   virtual io::Task<Result<void>> move_leader(std::uint64_t to, io::Duration deadline) = 0;
   virtual io::Task<Result<std::vector<Alarm>>> alarms(io::Duration deadline) = 0;
   virtual io::Task<Result<void>> disarm(Alarm alarm, io::Duration deadline) = 0;
   virtual io::Task<Result<void>> defragment(io::Duration deadline) = 0;
-  // Pieces of a snapshot file (with etcd's checksum at its end), in order, until the end. `take` may block: it is
-  // called on a thread of Pool::programs.
+  // Streams a snapshot file, including etcd's trailing checksum, to `take` piece by piece. `take` runs on
+  // Pool::programs and may block.
   virtual io::Task<Result<void>> snapshot(std::function<Result<void>(std::string_view piece)> take,
                                           io::Duration deadline) = 0;
 };
 
 struct ClientTls {
-  std::string ca;           // PEM file; empty: the system's authorities
-  std::string certificate;  // PEM files of the client; empty: none
+  std::string ca;  // Path of a PEM file. If empty, the system's CAs are used.
+  // `certificate` and `key` are the client's PEM files. They are empty if it has no certificate.
+  std::string certificate;
   std::string key;
-  std::uint64_t issue = 0;  // counts renewals of the files: a channel reads them once
+  // Incremented when the files are renewed. A channel reads them only once, so a renewal needs a new channel.
+  std::uint64_t issue = 0;
   bool operator==(const ClientTls&) const = default;
 };
 struct ChannelSettings {
-  std::string endpoint;  // "host:port" or "http(s)://host:port"; https or `tls` given: TLS
+  std::string endpoint;  // "host:port" or "http(s)://host:port". TLS is used for https or if `tls` is set.
   std::optional<ClientTls> tls;
-  std::string user;  // empty: no authentication; else a token is fetched, and renewed when it has run out
+  // If empty, the client does not authenticate. Otherwise it fetches a token and renews it on expiry.
+  std::string user;
   std::string password;
   bool operator==(const ChannelSettings&) const = default;
 };
-// Opens no connection yet; each call gives a channel of its own (a watch deserves one, see the design review, T3).
+// Creates a channel without connecting yet. Each channel has its own connection, so that a watch need not share one
+// with other calls (T3).
 using ChannelFactory = std::function<Result<std::shared_ptr<Channel>>(const ChannelSettings&)>;
 using MaintenanceFactory = std::function<Result<std::shared_ptr<MaintenanceChannel>>(const ChannelSettings&)>;
 

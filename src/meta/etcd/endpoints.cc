@@ -51,18 +51,18 @@ void Endpoints::use(const std::shared_ptr<Channel>& channel) {
   if (known != open_.end()) current_ = static_cast<std::size_t>(known - open_.begin());
 }
 
-void Endpoints::note_reads(const std::shared_ptr<Channel>& channel, bool linearizable) {
+void Endpoints::set_linearizable(const std::shared_ptr<Channel>& channel, bool linearizable) {
   const MutexLock guard(mutex_);
   if (std::ranges::find(open_, channel) != open_.end()) linearizable_[channel.get()] = linearizable;
 }
 
-bool Endpoints::trusts(const Channel& channel) const {
+bool Endpoints::has_linearizable_reads(const Channel& channel) const {
   const MutexLock guard(mutex_);
   const bool all = std::ranges::all_of(linearizable_, [](const auto& known) { return known.second; });
   return all && linearizable_.contains(&channel);
 }
 
-Result<std::shared_ptr<Channel>> Endpoints::separate() const {
+Result<std::shared_ptr<Channel>> Endpoints::new_channel() const {
   ChannelSettings settings;
   {
     const MutexLock guard(mutex_);
@@ -71,7 +71,7 @@ Result<std::shared_ptr<Channel>> Endpoints::separate() const {
   return channels_(settings);
 }
 
-void Endpoints::move_on(const std::shared_ptr<Channel>& failed) {
+void Endpoints::fail_over(const std::shared_ptr<Channel>& failed) {
   const MutexLock guard(mutex_);
   if (open_.at(current_) == failed) current_ = (current_ + 1) % open_.size();
 }

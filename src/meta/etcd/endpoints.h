@@ -1,4 +1,6 @@
-// Endpoints: the channels to etcd's members, the one in use, and how to go on to another. Thread-safe.
+// Endpoints holds one channel per etcd member, tracks which one is in use and fails over to the next.
+//
+// Thread safety: all methods are thread-safe.
 #pragma once
 
 #include <functional>
@@ -7,62 +9,66 @@
 #include <string>
 #include <vector>
 
+#include "base/mutex.h"
 #include "io/wait.h"
 #include "meta/etcd/channel.h"
-#include "base/mutex.h"
 
 namespace hansa::meta::etcd {
 
-inline constexpr io::Duration attempt_deadline = std::chrono::milliseconds(800);  // of one endpoint
+// The deadline of one attempt on one endpoint.
+inline constexpr io::Duration attempt_deadline = std::chrono::milliseconds(800);
 
 class Endpoints {
  public:
   explicit Endpoints(ChannelFactory channels) : channels_(std::move(channels)) {}
 
-  // Channels to endpoints that were known already are kept, the one in use stays in use if it is still there.
-  // invalid(config): one of them cannot be used; the old ones stay.
+  // Replaces the list of endpoints. Unchanged endpoints keep their channels, and the current one stays current if it is
+  // still listed. Fails with ErrorCode::invalid and keeps the old list if an endpoint is unusable.
   Result<void> set(const std::vector<ChannelSettings>& settings);
   std::size_t size() const;
   std::shared_ptr<Channel> current() const;
   std::vector<std::shared_ptr<Channel>> all() const;
-  // This one from now on, if it is still known.
+  // Makes `channel` the current one, if it is still listed.
   void use(const std::shared_ptr<Channel>& channel);
-  // What the etcd at this endpoint said of its version. Whether linearizable reads there can be trusted: it said so,
-  // and none of the others said otherwise (it may be their leader that a read goes by).
-  void note_reads(const std::shared_ptr<Channel>& channel, bool linearizable);
-  bool trusts(const Channel& channel) const;
-  // A channel of its own to the endpoint in use, for a watch (T3).
-  Result<std::shared_ptr<Channel>> separate() const;
-  // `failed` does not serve: another is in use from now on, unless that happened already.
-  void move_on(const std::shared_ptr<Channel>& failed);
+  // Records whether the version of etcd at this endpoint has correct linearizable reads.
+  void set_linearizable(const std::shared_ptr<Channel>& channel, bool linearizable);
+  // Returns true if this endpoint is known to have correct linearizable reads and no other endpoint is known to lack
+  // them. The others matter because a read depends on the leader, which may be any of them.
+  bool has_linearizable_reads(const Channel& channel) const;
+  // Creates a separate channel to the current endpoint, for a watch (T3).
+  Result<std::shared_ptr<Channel>> new_channel() const;
+  // Switches to the next endpoint if `failed` is still the current one.
+  void fail_over(const std::shared_ptr<Channel>& failed);
 
-  // A read: tried on every endpoint in turn, each for attempt_deadline at most.
+  // Tries an idempotent call on each endpoint in turn, for at most attempt_deadline each.
   template <class T, class Call>
   io::Task<Result<T>> read(Call call) {
-    Error last = make_error(ErrorCode::unavailable, "no endpoint of etcd is known");
+    Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
     const std::size_t tries = size();
     for (std::size_t i = 0; i < tries; ++i) {
       const auto channel = current();
       Result<T> reply = co_await call(*channel, attempt_deadline);
-      if (reply || !another_may_help(reply.error())) co_return reply;
+      if (reply || !is_retryable(reply.error())) co_return reply;
       last = std::move(reply).error();
-      move_on(channel);
+      fail_over(channel);
     }
     co_return last;
   }
 
-  // Worth another endpoint? For a write only where nothing was proposed (unavailable).
-  static bool another_may_help(const Error& error) {
+  // Returns true if a read that failed with `error` should be retried on another endpoint. A write may be retried only
+  // after ErrorCode::unavailable.
+  static bool is_retryable(const Error& error) {
     return error.code == ErrorCode::unavailable || error.code == ErrorCode::ambiguous;
   }
 
  private:
   ChannelFactory channels_;
   mutable Mutex mutex_;
-  std::vector<ChannelSettings> settings_;
-  std::vector<std::shared_ptr<Channel>> open_;
-  std::map<const Channel*, bool> linearizable_;  // of those in open_ that said so
-  std::size_t current_ = 0;
+  std::vector<ChannelSettings> settings_ HANSA_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<Channel>> open_ HANSA_GUARDED_BY(mutex_);
+  // Has an entry for each channel in `open_` whose version is known.
+  std::map<const Channel*, bool> linearizable_ HANSA_GUARDED_BY(mutex_);
+  std::size_t current_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace hansa::meta::etcd

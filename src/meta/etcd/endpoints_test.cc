@@ -1,4 +1,4 @@
-// Which etcd is asked, when those that are known change while a store runs.
+// Tests which endpoint is used when the list changes while a store is running.
 #include "meta/etcd/endpoints.h"
 
 #include <gtest/gtest.h>
@@ -26,22 +26,22 @@ class EndpointsTest : public ::testing::Test {
   Endpoints endpoints_{etcd_.channels()};
 };
 
-TEST_F(EndpointsTest, TheSameOnesAgainKeepTheirChannelsAndTheOneInUse) {
-  endpoints_.move_on(endpoints_.current());
+TEST_F(EndpointsTest, UnchangedListKeepsChannelsAndCurrentEndpoint) {
+  endpoints_.fail_over(endpoints_.current());
   const auto two = endpoints_.current();
   ASSERT_TRUE(endpoints_.set({at("one"), at("two")}));
   EXPECT_EQ(endpoints_.current(), two);
 }
 
-TEST_F(EndpointsTest, TheOneInUseStaysInUseWhenOthersComeAndGo) {
-  endpoints_.move_on(endpoints_.current());
+TEST_F(EndpointsTest, CurrentEndpointStaysWhenOthersChange) {
+  endpoints_.fail_over(endpoints_.current());
   const auto two = endpoints_.current();
   ASSERT_TRUE(endpoints_.set({at("three"), at("four"), at("two")}));
   EXPECT_EQ(endpoints_.current(), two);
   EXPECT_EQ(endpoints_.size(), 3u);
 }
 
-TEST_F(EndpointsTest, WhenTheOneInUseIsGoneTheFirstIsUsed) {
+TEST_F(EndpointsTest, FallsBackToFirstEndpointWhenCurrentIsRemoved) {
   const auto one = endpoints_.current();
   ASSERT_TRUE(endpoints_.set({at("two"), at("three")}));
   EXPECT_NE(endpoints_.current(), one);
@@ -58,13 +58,13 @@ TEST_F(EndpointsTest, RenewedCertificatesAreReadByANewChannel) {
   EXPECT_NE(endpoints_.current(), old);
 }
 
-TEST_F(EndpointsTest, NoneAtAllIsRefusedAndTheOldOnesStay) {
+TEST_F(EndpointsTest, EmptyListIsRejectedAndOldListKept) {
   EXPECT_FALSE(endpoints_.set({}));
   EXPECT_EQ(endpoints_.size(), 2u);
 }
 
-// The founder of a cluster starts with its own etcd only.
-TEST(EtcdStoreEndpoints, AStoreThatIsToldOfMoreEndpointsOutlivesThoseOfItsStart) {
+// The node that bootstraps a cluster initially knows only its own etcd.
+TEST(EtcdStoreEndpoints, StoreFailsOverToEndpointAddedAfterStart) {
   sim::World world({.seed = 4});
   sim::SimExecutor executor(world, "node");
   sim::SimClock clock(world, "node");
@@ -81,7 +81,7 @@ TEST(EtcdStoreEndpoints, AStoreThatIsToldOfMoreEndpointsOutlivesThoseOfItsStart)
   auto store = Store::open(disk, clock, random, log, executor, etcd.channels(), options, {}).value();
   ASSERT_TRUE(sim::run(world, executor, store->ready()));
   store->set_endpoints({at("first"), at("second")});
-  etcd.set_away({"first"});
+  etcd.set_down_endpoints({"first"});
   world.run_for(2s);
   EXPECT_TRUE(sim::run(world, executor, store->barrier()));
   const auto put = sim::run(

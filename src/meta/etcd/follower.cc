@@ -1,4 +1,5 @@
-// The feed: one watch over the prefix, applied to the view in order; and loading the view anew.
+// Keeps the view of EtcdStore up to date. It applies the events of one watch in order, and reloads the view when
+// necessary.
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -8,16 +9,16 @@
 namespace hansa::meta::etcd {
 namespace {
 
-constexpr std::size_t load_page = 1000;  // keys a range
+constexpr std::size_t load_page = 1000;  // Keys per range request.
 constexpr io::Duration follow_pause = std::chrono::milliseconds(100);
-constexpr io::Duration load_attempt = std::chrono::seconds(10);  // of one page
-constexpr std::size_t most_heads = 1000;                         // that are remembered
+constexpr io::Duration load_attempt = std::chrono::seconds(10);  // The deadline for one page.
+constexpr std::size_t max_remembered_heads = 1000;               // The number of recent head positions to remember.
 
-// Puts the events of a reply beside those that came before, by revision; `prefix` is taken off.
+// Adds the events of `reply` to `open`, grouped by revision, and strips `prefix` from their keys.
 void collect(WatchReply& reply, std::string_view prefix, Revision applied, std::map<Revision, ChangeSet>& open) {
   for (auto& event : reply.events) {
     const Revision at = event.now.mod;
-    if (at <= applied) continue;  // repeated, or travelling back (H2)
+    if (at <= applied) continue;  // etcd can deliver an event again or out of order (H2).
     auto& set = open[at];
     set.revision = at;
     event.now.key.erase(0, prefix.size());
@@ -25,8 +26,8 @@ void collect(WatchReply& reply, std::string_view prefix, Revision applied, std::
   }
 }
 
-// Change sets that are whole: all, or all but the newest while more fragments follow.
-std::vector<ChangeSet> take_whole(std::map<Revision, ChangeSet>& open, bool fragment) {
+// Removes and returns the complete change sets. The newest one is incomplete if more fragments follow.
+std::vector<ChangeSet> take_complete(std::map<Revision, ChangeSet>& open, bool fragment) {
   std::vector<ChangeSet> out;
   while (!open.empty() && (!fragment || open.size() > 1)) {
     auto set = std::move(open.begin()->second);
@@ -46,18 +47,18 @@ void EtcdStore::interrupt() {
   if (following_ != nullptr) following_->cancel();
 }
 
-// Many who wait would else end each new one before it has said its first word.
+// Without a minimum age, many waiting barriers would cancel each new watch before its first reply.
 void EtcdStore::interrupt_older(io::Duration age) {
   if (clock_.boot() - following_since_ >= age) interrupt();
 }
 
 void EtcdStore::publish_position() {
-  if (must_load_) return;  // given up while it was written: nothing is answered from it any more
+  if (must_load_) return;  // The view was invalidated during the write and must not serve reads.
   const auto position = replica_->position();
-  gauge_.set({.revision = position.revision,
-              .head = {.version = position.head_version, .operation = position.head_operation},
-              .loading = false});
-  note([&position](StoreHealth& health) {
+  progress_.set({.revision = position.revision,
+                 .head = {.version = position.head_version, .operation = position.head_operation},
+                 .loading = false});
+  update_health([&position](StoreHealth& health) {
     health.applied = position.revision;
     health.target = std::max(health.target, position.revision);
     health.loading = false;
@@ -78,14 +79,14 @@ io::Task<void> EtcdStore::follow_loop() {
     }
     if (outer.cancelled()) co_return;
     if (!ended && ended.error().code == ErrorCode::range) {
-      log_.warn("the history that this node's view needs is gone; it is loaded anew",
+      log_.warn("etcd has compacted the history that this node's view needs; reloading the view",
                 {{"error", ended.error().message}});
       must_load_ = true;
-      // Once: a copy may be too old as well.
+      // Peers are asked only once, because their copy may be too old as well.
       ask_peers_ = options_.peer_view != nullptr && !std::exchange(asked_peers_, true);
     } else if (!ended && ended.error().code != ErrorCode::cancelled) {
-      log_.debug("the feed ended; it is opened again", {{"error", ended.error().message}});
-      if (watched_) endpoints_.move_on(watched_);  // another may have been chosen meanwhile, which stays
+      log_.debug("the etcd watch ended; reopening it", {{"error", ended.error().message}});
+      if (watched_) endpoints_.fail_over(watched_);  // Has no effect if a failover has already happened.
     }
     auto slept = co_await io::sleep_for(follow_pause);
     if (!slept) co_return;
@@ -95,33 +96,34 @@ io::Task<void> EtcdStore::follow_loop() {
 io::Task<Result<void>> EtcdStore::follow_once() {
   if (must_load_ || replica_->position().origin.empty()) HANSA_CO_CHECK(co_await load());
   const auto position = replica_->position();
-  fed_ = {.version = position.head_version, .operation = position.head_operation};
+  applied_head_ = {.version = position.head_version, .operation = position.head_operation};
   heads_.clear();
-  remember_head(fed_);
+  remember_head(applied_head_);
   co_return co_await watch_events(position);
 }
 
 void EtcdStore::remember_head(const HeadPosition& head) {
   if (!heads_.empty() && heads_.back().version == head.version) return;
   heads_.push_back(head);
-  if (heads_.size() > most_heads) heads_.pop_front();
+  if (heads_.size() > max_remembered_heads) heads_.pop_front();
 }
 
-// Whether the view's history has this head: a later one may be of another history. True where it is too long ago.
-bool EtcdStore::knows(const HeadRead& head) const {
+// Returns false if the view saw another operation at this head version, which means that the histories have diverged.
+// Returns true if the version is too old to check.
+bool EtcdStore::matches_history(const HeadRead& head) const {
   const auto found = std::ranges::lower_bound(heads_, head.version, {}, &HeadPosition::version);
   return found == heads_.end() || found->version != head.version || found->operation == head.operation;
 }
 
-// A store may have gone back and then on, past the view: at the view's own revision it shows (H2d). More commits up to
-// there than the view has heard of are lost events, where the view's last one is the store's too. range: that revision
-// is compacted.
-io::Task<Result<void>> EtcdStore::confirm_past(sqlite::ReplicaPosition position) {
-  const HeadPosition view = fed_;
+// Verifies that the view is part of etcd's history by reading `head` at the view's revision. This detects an etcd that
+// was rolled back and then advanced past the view (H2d). If etcd has more commits up to that revision but agrees on the
+// view's last commit, the view only lost events. Fails with ErrorCode::range if the revision was compacted.
+io::Task<Result<void>> EtcdStore::verify_history(sqlite::ReplicaPosition position) {
+  const HeadPosition view = applied_head_;
   auto now = co_await read_head();
-  // The past of a full store can still be read.
+  // A full etcd still serves reads of past revisions.
   if (!now && now.error().code != ErrorCode::out_of_space) co_return std::move(now).error();
-  if (!now || !went_back(view, position.revision, now->version, now->operation, now->revision)) {
+  if (!now || !was_rolled_back(view, position.revision, now->version, now->operation, now->revision)) {
     HANSA_CO_TRY(const HeadPosition then, co_await head_at(position.revision));
     if (then.version == view.version && then.operation == view.operation) co_return Result<void>{};
     if (mutant(Mutant::lost_event_undetected) && then.version >= view.version) co_return Result<void>{};
@@ -129,16 +131,16 @@ io::Task<Result<void>> EtcdStore::confirm_past(sqlite::ReplicaPosition position)
       HANSA_CO_TRY(const Revision newest, replica_mod(head_key));
       HANSA_CO_TRY(const HeadPosition last, co_await head_at(newest));
       if (last.version == view.version && last.operation == view.operation) {
-        miss_event(position.revision);
-        co_return make_error(ErrorCode::unavailable, "an event is missing");
+        handle_lost_event(position.revision);
+        co_return make_error(ErrorCode::unavailable, "a watch event was lost");
       }
     }
   }
-  give_up_view();
-  co_return make_error(ErrorCode::unavailable, "the store is not the one that the view copied");
+  handle_rollback();
+  co_return make_error(ErrorCode::unavailable, "the history of the metadata store differs from this node's view");
 }
 
-// Version 0: there was none.
+// Returns version 0 if `head` did not exist at that revision.
 io::Task<Result<HeadPosition>> EtcdStore::head_at(Revision revision) {
   RangeRequest request{.key = key(head_key), .end = {}, .limit = 0, .revision = revision};
   const auto call = [&request](Channel& channel, io::Duration deadline) { return channel.range(request, deadline); };
@@ -148,25 +150,25 @@ io::Task<Result<HeadPosition>> EtcdStore::head_at(Revision revision) {
   co_return HeadPosition{.version = head.version, .operation = head_operation(head.value)};
 }
 
-// Also while nothing is answered from the view.
+// Works even while the view is being reloaded.
 Result<Revision> EtcdStore::replica_mod(std::string_view name) {
   HANSA_TRY(const auto view, replica_->read());
   HANSA_TRY(const auto record, view->get(name));
   return record != nullptr ? record->mod : 0;
 }
 
-void EtcdStore::miss_event(Revision revision) {
+void EtcdStore::handle_lost_event(Revision revision) {
   must_load_ = true;
-  auto stopped = gauge_.state();
+  auto stopped = progress_.state();
   stopped.loading = true;
-  gauge_.set(stopped);
-  note([](StoreHealth& health) { ++health.resyncs; });
-  log_.error("the feed lost an event; this node's view is loaded anew", {{"revision", revision}});
+  progress_.set(stopped);
+  update_health([](StoreHealth& health) { ++health.resyncs; });
+  log_.error("the etcd watch lost an event; reloading this node's view", {{"revision", revision}});
 }
 
 io::Task<Result<void>> EtcdStore::watch_events(sqlite::ReplicaPosition position) {
   watched_ = endpoints_.current();
-  HANSA_CO_TRY(watch_channel_, endpoints_.separate());
+  HANSA_CO_TRY(watch_channel_, endpoints_.new_channel());
   HANSA_CO_TRY(auto watch,
                co_await watch_channel_->watch(options_.prefix, prefix_end(options_.prefix), position.revision + 1));
   std::map<Revision, ChangeSet> open;
@@ -175,18 +177,20 @@ io::Task<Result<void>> EtcdStore::watch_events(sqlite::ReplicaPosition position)
     HANSA_CO_TRY(WatchReply reply, co_await watch->next());
     if (reply.compacted != 0)
       co_return make_error(ErrorCode::range, "compacted up to " + std::to_string(reply.compacted));
-    if (reply.canceled) co_return make_error(ErrorCode::unavailable, "etcd ended the watch: " + reply.reason);
+    if (reply.canceled) co_return make_error(ErrorCode::unavailable, "etcd cancelled the watch: " + reply.reason);
     if (cluster_ != 0 && reply.header.cluster != 0 && reply.header.cluster != cluster_) {
       must_discard_ = must_load_ = true;
-      raise("rewound", "this is another etcd cluster than the one that this node's view comes from");
-      co_return make_error(ErrorCode::unavailable, "another cluster answers");
+      raise_alarm("rewound",
+                  "the etcd cluster id differs from the one that this node's view was loaded from; reloading the view, "
+                  "and deleting no blob data until the alarm is cleared");
+      co_return make_error(ErrorCode::unavailable, "the etcd cluster id has changed");
     }
-    // Now that the stream stands: a restore from here on breaks it.
-    if (!caught_up) HANSA_CO_CHECK(co_await confirm_past(position));
+    // Verify only after the stream is established, because any later restore breaks the stream.
+    if (!caught_up) HANSA_CO_CHECK(co_await verify_history(position));
     collect(reply, options_.prefix, replica_->position().revision, open);
-    auto sets = take_whole(open, reply.fragment);
+    auto sets = take_complete(open, reply.fragment);
     if (!sets.empty()) HANSA_CO_CHECK(co_await apply(std::move(sets)));
-    // What the view has is answered from only after the first word of the store that it comes from.
+    // The view serves reads only after the first reply has confirmed that it belongs to this etcd.
     if (!std::exchange(caught_up, true)) publish_position();
     asked_peers_ = false;
   }
@@ -194,22 +198,24 @@ io::Task<Result<void>> EtcdStore::watch_events(sqlite::ReplicaPosition position)
 
 io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
   for (const auto& set : sets) {
-    const Sequence sequence = check_sequence(fed_, set);
+    const Sequence sequence = check_sequence(applied_head_, set);
     if (sequence == Sequence::gap) {
-      miss_event(set.revision);
-      co_return make_error(ErrorCode::unavailable, "an event is missing");
+      handle_lost_event(set.revision);
+      co_return make_error(ErrorCode::unavailable, "a watch event was lost");
     }
-    remember_head(fed_);
+    remember_head(applied_head_);
     if (sequence == Sequence::foreign) {
-      raise("foreign", "somebody else writes below the prefix " + options_.prefix + " of etcd");
-      HANSA_CO_CHECK(co_await keep_alarm());
+      raise_alarm("foreign", "another program writes to Hansa's etcd key prefix " + options_.prefix +
+                                 "; no blob data is deleted until the alarm is cleared");
+      HANSA_CO_CHECK(co_await persist_alarm());
     }
   }
   auto work = [this, &sets] { return replica_->apply(sets); };
   auto applied = co_await feed_thread_.run(std::move(work));
   if (!applied) {
-    if (const auto times = unwritten_.count(clock_.boot())) {
-      log_.error("the view cannot be written", {{"error", applied.error().message}, {"times", *times}});
+    if (const auto times = write_error_log_.count(clock_.boot())) {
+      log_.error("failed to write this node's view of the metadata; retrying",
+                 {{"error", applied.error().message}, {"count", *times}});
     }
     co_return std::move(applied).error();
   }
@@ -218,19 +224,19 @@ io::Task<Result<void>> EtcdStore::apply(std::vector<ChangeSet> sets) {
   co_return Result<void>{};
 }
 
-// ---- loading anew -----------------------------------------------------------------------------------------------
+// ---- reloading the view -----------------------------------------------------------------------------------------
 
 io::Task<Result<void>> EtcdStore::load() {
   const std::uint64_t asked = resyncs_asked_;
-  auto stopped = gauge_.state();
+  auto stopped = progress_.state();
   stopped.loading = true;
-  gauge_.set(stopped);
-  note([](StoreHealth& health) {
+  progress_.set(stopped);
+  update_health([](StoreHealth& health) {
     health.loading = true;
     health.loaded_keys = 0;
   });
   if (must_discard_) {
-    HANSA_CO_CHECK(co_await keep_alarm());
+    HANSA_CO_CHECK(co_await persist_alarm());
     auto empty = [this] { return replica_->discard(); };
     HANSA_CO_CHECK(co_await feed_thread_.run(std::move(empty)));
     discarded_ = true;
@@ -239,7 +245,9 @@ io::Task<Result<void>> EtcdStore::load() {
   Loaded loaded;
   if (std::exchange(ask_peers_, false)) {
     auto copied = co_await load_from_peer();
-    if (!copied) log_.info("no member's view helps; etcd is read", {{"error", copied.error().message}});
+    if (!copied)
+      log_.info("failed to copy the view from a peer; loading it from etcd instead",
+                {{"error", copied.error().message}});
     if (copied) loaded = *std::move(copied);
   }
   if (loaded.origin.empty()) {
@@ -248,15 +256,15 @@ io::Task<Result<void>> EtcdStore::load() {
   auto finish = [this, &loaded] { return replica_->finish_load(loaded.revision, loaded.origin); };
   HANSA_CO_TRY(auto changes, co_await feed_thread_.run(std::move(finish)));
   must_load_ = asked != resyncs_asked_;
-  // Nobody knows any more what went with a discarded view.
+  // The keys that disappeared with a discarded view are unknown, so the change set is incomplete.
   if (std::exchange(discarded_, false)) changes.more = true;
   feed_->restart(changes);
-  log_.info("this node's view of the metadata was loaded",
-            {{"records", health().loaded_keys}, {"revision", loaded.revision}});
+  log_.info("loaded this node's view of the metadata",
+            {{"count", health().loaded_keys}, {"revision", loaded.revision}});
   co_return Result<void>{};
 }
 
-// All pages are of one revision; when that is compacted meanwhile, the caller begins anew.
+// Reads all pages at one revision. If that revision is compacted in the meantime, the caller starts over.
 io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_etcd() {
   auto begin = [this] { return replica_->begin_load(); };
   HANSA_CO_CHECK(co_await feed_thread_.run(std::move(begin)));
@@ -272,14 +280,16 @@ io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_etcd() {
       request.revision = reply.header.revision;
       loaded = {.revision = reply.header.revision, .origin = std::to_string(reply.header.cluster)};
       if (cluster_ != 0 && cluster_ != reply.header.cluster) {
-        raise("rewound", "this is another etcd cluster than the one that this node's view comes from");
-        HANSA_CO_CHECK(co_await keep_alarm());
+        raise_alarm("rewound",
+                    "the etcd cluster id differs from the one that this node's view was loaded from; reloading the "
+                    "view, and deleting no blob data until the alarm is cleared");
+        HANSA_CO_CHECK(co_await persist_alarm());
       }
       cluster_ = reply.header.cluster;
     }
-    const bool more = pages.go_on(reply, load_page);
+    const bool more = pages.advance(reply, load_page);
     for (auto& record : reply.values) record.key.erase(0, options_.prefix.size());
-    note([&reply](StoreHealth& health) {
+    update_health([&reply](StoreHealth& health) {
       health.loaded_keys += reply.values.size();
       health.target = std::max(health.target, reply.header.revision);
     });
@@ -289,7 +299,7 @@ io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_etcd() {
   }
 }
 
-// What it shows is confirmed as any view is, by etcd's head at its revision (confirm_past).
+// Like any other view, the copy is later checked against etcd by verify_history().
 io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_peer() {
   HANSA_CO_TRY(auto stale, replica_->read());
   HANSA_CO_TRY(const std::string path, co_await options_.peer_view(std::move(stale)));
@@ -299,7 +309,7 @@ io::Task<Result<EtcdStore::Loaded>> EtcdStore::load_from_peer() {
     return loaded;
   };
   HANSA_CO_TRY(auto loaded, co_await feed_thread_.run(std::move(work)));
-  note([](StoreHealth& health) { ++health.copied_views; });
+  update_health([](StoreHealth& health) { ++health.copied_views; });
   co_return loaded;
 }
 
@@ -307,8 +317,10 @@ Result<EtcdStore::Loaded> EtcdStore::load_copy(const std::string& path) {
   HANSA_TRY(const auto copy, sqlite::Replica::open(disk_, clock_, log_, {.path = path}, {}));
   const auto mine = replica_->position();
   const auto theirs = copy->position();
-  if (theirs.origin != mine.origin) return make_error(ErrorCode::corrupt, "the copy is of another store");
-  if (theirs.revision <= mine.revision) return make_error(ErrorCode::range, "the copy is no newer than this view");
+  if (theirs.origin != mine.origin)
+    return make_error(ErrorCode::corrupt, "the peer's view belongs to another etcd cluster");
+  if (theirs.revision <= mine.revision)
+    return make_error(ErrorCode::range, "the peer's view is not newer than this node's");
   HANSA_TRY(const auto view, copy->read());
   HANSA_CHECK(replica_->begin_load());
   std::string after;
@@ -318,7 +330,7 @@ Result<EtcdStore::Loaded> EtcdStore::load_copy(const std::string& path) {
     if (page.empty()) return Loaded{.revision = theirs.revision, .origin = theirs.origin};
     after = page.back().key;
     HANSA_CHECK(replica_->load(page));
-    note([&page](StoreHealth& health) { health.loaded_keys += page.size(); });
+    update_health([&page](StoreHealth& health) { health.loaded_keys += page.size(); });
   }
 }
 

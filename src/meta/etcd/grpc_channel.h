@@ -1,8 +1,8 @@
-// The wire to etcd: Channel and MaintenanceChannel over gRPC. A thin pump: it turns values into messages and back, and
-// decides nothing but whether an error proves that nothing was proposed (see channel.h).
+// Implements Channel and MaintenanceChannel over gRPC. This layer only converts between structs and protobuf messages,
+// and classifies errors by whether the request can have been proposed to Raft (see channel.h).
 //
-// One thread takes the completions of all channels that a runtime made and hands each result to the executor of the
-// task that waits. Channels keep what they need of the runtime alive; no call may be under way when the last one goes.
+// One thread polls the completion queue for all channels of a GrpcRuntime and posts each result to the executor of the
+// waiting task. Channels share ownership of that queue. No call may be in progress when the last owner is destroyed.
 #pragma once
 
 #include <memory>
@@ -18,7 +18,7 @@ class GrpcRuntime {
   GrpcRuntime(const GrpcRuntime&) = delete;
   GrpcRuntime& operator=(const GrpcRuntime&) = delete;
 
-  // invalid(config): an endpoint or a certificate file cannot be used.
+  // The returned factories fail with ErrorCode::invalid if the endpoint or a certificate file is unusable.
   ChannelFactory channels();
   MaintenanceFactory maintenance();
 

@@ -1,4 +1,5 @@
-// The wire to etcd against real servers: Debian's 3.4 and a current one. A missing program is a skipped test.
+// Tests the gRPC channels against real servers: Debian's etcd 3.4 and a current release. A test is skipped if its
+// server is not installed.
 #include "meta/etcd/grpc_channel.h"
 
 #include <gmock/gmock.h>
@@ -41,7 +42,7 @@ TxnRequest put(std::string key, std::string value, LeaseId lease = 0) {
 class GrpcChannelTest : public ::testing::TestWithParam<Kind> {
  protected:
   void SetUp() override {
-    if (GetParam().binary().empty()) GTEST_SKIP() << "no etcd of this kind here: " << GetParam().name;
+    if (GetParam().binary().empty()) GTEST_SKIP() << "this etcd is not installed: " << GetParam().name;
   }
 
   template <class T>
@@ -56,7 +57,7 @@ class GrpcChannelTest : public ::testing::TestWithParam<Kind> {
     return status && status->leader != 0;
   }
   std::shared_ptr<Channel> open(ChannelSettings settings) { return runtime_.channels()(settings).value(); }
-  std::shared_ptr<MaintenanceChannel> keeper(const EtcdServer& server) {
+  std::shared_ptr<MaintenanceChannel> open_maintenance(const EtcdServer& server) {
     return runtime_.maintenance()({.endpoint = server.endpoint(), .tls = {}, .user = {}, .password = {}}).value();
   }
   std::shared_ptr<Channel> open(const EtcdServer& server) {
@@ -68,7 +69,7 @@ class GrpcChannelTest : public ::testing::TestWithParam<Kind> {
     out->start_until([&] { return answers(*open(*out)); });
     return out;
   }
-  // Until a reply with events, or the end.
+  // Returns the first reply that has events or ends the watch.
   Result<WatchReply> next_events(Watch& watch) {
     for (;;) {
       auto reply = run(watch.next());
@@ -83,15 +84,15 @@ INSTANTIATE_TEST_SUITE_P(Etcd, GrpcChannelTest,
                          ::testing::Values(Kind{"Debian", debian_etcd}, Kind{"Current", current_etcd}),
                          [](const auto& kind) { return std::string(kind.param.name); });
 
-// Else two members get one port, or a test talks to the etcd of the test beside it.
-TEST(ReservedPort, IsGivenOutOnce) {
+// Otherwise two members could share a port, or a test could reach the etcd of a concurrent test.
+TEST(ReservedPort, IsUnique) {
   constexpr std::size_t many = 500;
   std::set<int> ports;
   for (std::size_t i = 0; i < many; ++i) ports.insert(reserve_port());
   EXPECT_EQ(ports.size(), many);
 }
 
-TEST_P(GrpcChannelTest, ATransactionWritesAllOrTellsWhatConflicted) {
+TEST_P(GrpcChannelTest, TransactionWritesEverythingOrReportsTheConflict) {
   const auto etcd = server();
   const auto channel = open(*etcd);
   TxnRequest create = put("a", "1");
@@ -133,7 +134,7 @@ TEST_P(GrpcChannelTest, ARangeIsPagedCountedAndReadAtOlderRevisions) {
   EXPECT_TRUE(run(channel->range({.key = "k", .end = "l", .count_only = true}, soon))->values.empty());
 }
 
-TEST_P(GrpcChannelTest, AWatchTellsOfPutsAndDeletesFromItsRevisionOn) {
+TEST_P(GrpcChannelTest, WatchDeliversPutsAndDeletesFromItsStartRevision) {
   const auto etcd = server();
   const auto channel = open(*etcd);
   const Revision first = run(channel->txn(put("a", "1"), soon))->header.revision;
@@ -154,7 +155,7 @@ TEST_P(GrpcChannelTest, AWatchTellsOfPutsAndDeletesFromItsRevisionOn) {
   EXPECT_EQ(reply->events.at(0).now.mod, gone);
 }
 
-TEST_P(GrpcChannelTest, ALongHistoryComesInFragmentsAndWhole) {
+TEST_P(GrpcChannelTest, LongHistoryArrivesCompletelyInFragments) {
   const auto etcd = server();
   const auto channel = open(*etcd);
   constexpr std::size_t count = 12;
@@ -186,15 +187,15 @@ TEST_P(GrpcChannelTest, AKilledServerBreaksAWatchAndRefusesEveryCall) {
   ASSERT_TRUE(run(watch->next()));
   etcd->kill();
   EXPECT_EQ(code(run(watch->next())), "unavailable");
-  EXPECT_EQ(code(run(watch->next())), "unavailable") << "and stays so";
+  EXPECT_EQ(code(run(watch->next())), "unavailable") << "the watch stays broken";
   const auto dead = open(*etcd);
-  EXPECT_EQ(code(run(dead->txn(put("a", "1"), soon))), "unavailable") << "nothing has left";
+  EXPECT_EQ(code(run(dead->txn(put("a", "1"), soon))), "unavailable") << "the request was never sent";
   EXPECT_EQ(code(run(dead->range({.key = "a", .end = {}}, soon))), "unavailable");
   EXPECT_EQ(code(run(dead->watch("a", "b", 0))), "unavailable");
   EXPECT_EQ(code(run(dead->lease_keep_alive(1, soon))), "unavailable");
 }
 
-// Keys and certificates of a test, signed by an authority of its own.
+// A key and a certificate, signed by a temporary CA.
 class TlsFiles {
  public:
   TlsFiles() {
@@ -206,7 +207,7 @@ class TlsFiles {
                                    "-keyout own.key -out own.csr && echo subjectAltName=IP:127.0.0.1 >ext"
                                    " && openssl x509 -req -in own.csr -CA ca.pem -CAkey ca.key -CAcreateserial -days 2 "
                                    "-extfile ext -out own.pem"}),
-                 "openssl makes certificates");
+                 "failed to create certificates with openssl");
   }
   ~TlsFiles() { testing::run({"rm", "-rf", "--", directory}); }
   TlsFiles(const TlsFiles&) = delete;
@@ -233,7 +234,7 @@ class TlsFiles {
   const std::string key = directory + "/own.key";
 };
 
-// A call may also fail since the machine is busy; the load goes on until the server has ended.
+// A call can also fail because the machine is busy, so the load continues until the server has exited.
 io::Task<void> read_until_refused(EtcdServer* etcd, std::shared_ptr<Channel> channel) {
   constexpr int most = 1'000'000;
   for (int i = 0; i < most; ++i) {
@@ -255,8 +256,8 @@ io::Task<void> stop_under(EtcdServer* etcd, std::vector<std::shared_ptr<Channel>
   co_await scope.join();
 }
 
-// gRPC's filter for retries stopped the process when a call ended without a status; retries are ours anyway.
-TEST_P(GrpcChannelTest, AServerThatStopsUnderLoadFailsCallsAndNothingElse) {
+// Regression test: gRPC's retry filter aborted the process when a call ended without a status.
+TEST_P(GrpcChannelTest, ServerShutdownUnderLoadOnlyFailsCalls) {
   const TlsFiles files;
   for (int round = 0; round < 4; ++round) {
     EtcdServer etcd(files.server(GetParam().binary()));
@@ -288,7 +289,7 @@ TEST_P(GrpcChannelTest, CompactedHistoryIsOutOfRangeForReadsAndWatches) {
   ASSERT_TRUE(etcd->control({"compact", std::to_string(last)}));
   EXPECT_EQ(code(run(channel->range({.key = "a", .end = {}, .revision = first}, soon))), "range");
   EXPECT_EQ(code(run(channel->range({.key = "a", .end = {}, .revision = last + 9}, soon))), "unavailable")
-      << "what is yet to come is not gone";
+      << "a future revision must not be reported as compacted";
   auto watch = run(channel->watch("a", "b", first)).value();
   const auto reply = next_events(*watch);
   ASSERT_EQ(code(reply), "ok");
@@ -302,17 +303,18 @@ TEST_P(GrpcChannelTest, AFullStoreIsOutOfSpaceUntilItIsDisarmed) {
   const std::string value(400'000, 'x');
   std::string outcome = "ok";
   Revision last = 0;
-  for (int i = 0; i < 200 && outcome == "ok"; ++i) {  // etcd counts what it has committed in the background
+  // etcd counts only the data that it has committed in the background.
+  for (int i = 0; i < 200 && outcome == "ok"; ++i) {
     const auto reply = run(channel->txn(put("big", value), soon));
     outcome = code(reply);
     if (reply) last = reply->header.revision;
   }
   EXPECT_EQ(outcome, "out_of_space");
-  const auto keeper_ = keeper(*etcd);
-  const auto alarms = run(keeper_->alarms(soon)).value();
+  const auto maintenance = open_maintenance(*etcd);
+  const auto alarms = run(maintenance->alarms(soon)).value();
   ASSERT_EQ(alarms.size(), 1U);
   EXPECT_EQ(alarms[0].kind, "NOSPACE");
-  // What barriers are made of where reads can be stale (ADR 0010).
+  // Barriers use this transaction when reads can be stale (ADR 0010). It must work on a full store.
   TxnRequest nothing;
   nothing.success.push_back({.kind = TxnOperation::Kind::remove, .key = "absent", .value = {}, .lease = 0});
   nothing.success.push_back({.kind = TxnOperation::Kind::range, .key = "big", .value = {}, .lease = 0});
@@ -323,8 +325,8 @@ TEST_P(GrpcChannelTest, AFullStoreIsOutOfSpaceUntilItIsDisarmed) {
   ASSERT_EQ(removed->ranges.size(), 1U);
   EXPECT_EQ(removed->ranges[0].values.size(), 1U);
   ASSERT_TRUE(etcd->control({"compact", "--physical", std::to_string(last)}));
-  ASSERT_EQ(code(run(keeper_->defragment(soon))), "ok");
-  ASSERT_EQ(code(run(keeper_->disarm(alarms[0], soon))), "ok");
+  ASSERT_EQ(code(run(maintenance->defragment(soon))), "ok");
+  ASSERT_EQ(code(run(maintenance->disarm(alarms[0], soon))), "ok");
   EXPECT_EQ(code(run(channel->txn(put("a", "1"), soon))), "ok");
 }
 
@@ -337,7 +339,7 @@ TEST_P(GrpcChannelTest, ALeaseIsGrantedKeptAliveAndRevokedWithItsKeys) {
   ASSERT_TRUE(run(channel->lease_revoke(lease, soon)));
   EXPECT_TRUE(run(channel->range({.key = "a", .end = {}}, soon))->values.empty());
   EXPECT_EQ(code(run(channel->lease_keep_alive(lease, soon))), "not_found");
-  EXPECT_EQ(code(run(channel->lease_revoke(lease, soon))), "ok") << "it has ended, as was asked";
+  EXPECT_EQ(code(run(channel->lease_revoke(lease, soon))), "ok") << "revoking an expired lease succeeds";
 }
 
 TEST_P(GrpcChannelTest, ARequestThatBreaksEtcdsRulesIsInvalidOrTooLarge) {
@@ -361,31 +363,31 @@ TEST_P(GrpcChannelTest, AUserLogsInAndLogsInAgainAfterTheServerForgotItsToken) {
   settings.password = "secret";
   const auto channel = open(settings);
   ASSERT_EQ(code(run(channel->txn(put("a", "1"), soon))), "ok");
-  // Forgets every token. (A restart does not: etcd gives them out again from its log.)
+  // Invalidates all tokens. A restart would not, because etcd recreates them from its log.
   ASSERT_TRUE(etcd->control({"--user", "root:secret", "auth", "disable"}));
   ASSERT_TRUE(etcd->control({"auth", "enable"}));
   EXPECT_EQ(code(run(channel->range({.key = "a", .end = {}}, soon))), "ok");
   EXPECT_EQ(code(run(channel->watch("a", "b", 0))), "ok");
 }
 
-TEST_P(GrpcChannelTest, TlsNeedsTheServersAuthorityAndAClientCertificate) {
+TEST_P(GrpcChannelTest, TlsNeedsTheServersCaAndAClientCertificate) {
   const TlsFiles files;
   EtcdServer etcd(files.server(GetParam().binary()));
   const auto settings = [&] { return files.client(etcd); };
   etcd.start_until([&] { return answers(*open(settings())); });
   EXPECT_EQ(code(run(open(settings())->txn(put("a", "1"), soon))), "ok");
-  auto nobody = settings();
-  nobody.tls->certificate = nobody.tls->key = "";
-  EXPECT_FALSE(run(open(nobody)->txn(put("a", "2"), 2s)));
-  auto stranger = settings();
-  stranger.tls->ca = "/etc/ssl/certs/ca-certificates.crt";
-  EXPECT_EQ(code(run(open(stranger)->txn(put("a", "2"), 2s))), "unavailable");
+  auto anonymous = settings();
+  anonymous.tls->certificate = anonymous.tls->key = "";
+  EXPECT_FALSE(run(open(anonymous)->txn(put("a", "2"), 2s)));
+  auto wrong_ca = settings();
+  wrong_ca.tls->ca = "/etc/ssl/certs/ca-certificates.crt";
+  EXPECT_EQ(code(run(open(wrong_ca)->txn(put("a", "2"), 2s))), "unavailable");
   auto missing = settings();
   missing.tls->ca = files.directory + "/absent.pem";
   EXPECT_EQ(code(runtime_.channels()(missing)), "invalid");
 }
 
-TEST_P(GrpcChannelTest, AKeeperReadsMembersMovesTheLeaderAndTakesASnapshot) {
+TEST_P(GrpcChannelTest, MaintenanceListsMembersMovesLeaderAndTakesSnapshot) {
   EtcdCluster cluster(GetParam().binary());
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     const auto channel = open(cluster[i]);
@@ -394,41 +396,42 @@ TEST_P(GrpcChannelTest, AKeeperReadsMembersMovesTheLeaderAndTakesASnapshot) {
     ASSERT_LT(tries, 200) << "the cluster has a leader";
   }
   ASSERT_EQ(code(run(open(cluster[0])->txn(put("a", "1"), soon))), "ok");
-  const auto status = run(keeper(cluster[0])->status(soon)).value();
+  const auto status = run(open_maintenance(cluster[0])->status(soon)).value();
   EXPECT_THAT(status.version, HasSubstr("3."));
-  const auto members = run(keeper(cluster[0])->member_list(soon)).value().members;
+  const auto members = run(open_maintenance(cluster[0])->member_list(soon)).value().members;
   ASSERT_EQ(members.size(), 3U);
   std::size_t leader = 0;
   std::uint64_t other = 0;
   for (std::size_t i = 0; i < cluster.size(); ++i) {
-    const auto one = run(keeper(cluster[i])->status(soon)).value();
+    const auto one = run(open_maintenance(cluster[i])->status(soon)).value();
     if (one.leader == one.header.member) leader = i;
     if (one.leader != one.header.member) other = one.header.member;
   }
-  EXPECT_EQ(code(run(keeper(cluster[(leader + 1) % 3])->move_leader(other, soon))), "unavailable")
-      << "only the leader moves it: ask another";
-  const auto moved = run(keeper(cluster[leader])->move_leader(other, soon));
+  EXPECT_EQ(code(run(open_maintenance(cluster[(leader + 1) % 3])->move_leader(other, soon))), "unavailable")
+      << "only the leader can transfer leadership, so the caller must try another member";
+  const auto moved = run(open_maintenance(cluster[leader])->move_leader(other, soon));
   EXPECT_EQ(code(moved), "ok") << moved.error().message;
   std::size_t bytes = 0;
   const auto take = [&](std::string_view piece) {
     bytes += piece.size();
     return Result<void>{};
   };
-  EXPECT_EQ(code(run(keeper(cluster[leader])->snapshot(take, soon))), "ok");
+  EXPECT_EQ(code(run(open_maintenance(cluster[leader])->snapshot(take, soon))), "ok");
   EXPECT_EQ(bytes % 512, 32U) << "pages and a checksum";
   const auto refuse = [](std::string_view) -> Result<void> { return make_error(ErrorCode::io, "full"); };
-  EXPECT_EQ(code(run(keeper(cluster[leader])->snapshot(refuse, soon))), "io");
+  EXPECT_EQ(code(run(open_maintenance(cluster[leader])->snapshot(refuse, soon))), "io");
 }
 
 TEST_P(GrpcChannelTest, ALearnerIsAddedRefusedAsVoterAndRemoved) {
   const auto etcd = server();
-  const auto keeper_ = keeper(*etcd);
-  const auto added = run(keeper_->member_add("http://127.0.0.1:1", true, soon));
+  const auto maintenance = open_maintenance(*etcd);
+  const auto added = run(maintenance->member_add("http://127.0.0.1:1", true, soon));
   ASSERT_EQ(code(added), "ok") << added.error().message;
   EXPECT_EQ(added->members.size(), 2U);
-  EXPECT_EQ(code(run(keeper_->member_promote(added->added, soon))), "precondition") << "it is not in sync";
-  EXPECT_EQ(code(run(keeper_->member_remove(added->added, soon))), "ok");
-  EXPECT_EQ(code(run(keeper_->member_remove(added->added, soon))), "not_found");
+  EXPECT_EQ(code(run(maintenance->member_promote(added->added, soon))), "precondition")
+      << "the learner has not caught up";
+  EXPECT_EQ(code(run(maintenance->member_remove(added->added, soon))), "ok");
+  EXPECT_EQ(code(run(maintenance->member_remove(added->added, soon))), "not_found");
 }
 
 }  // namespace

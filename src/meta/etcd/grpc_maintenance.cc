@@ -34,7 +34,7 @@ MembersReply members_of(const Reply& reply) {
   return out;
 }
 
-// The pieces of a snapshot, one read at a time.
+// The state of a streaming snapshot call. Only one read is in progress at a time.
 struct SnapshotStream {
   grpc::ClientContext context;
   std::unique_ptr<grpc::ClientAsyncReader<pb::SnapshotResponse>> reader;
@@ -60,7 +60,7 @@ class SnapshotStep final : public Tag {
 io::Task<bool> step(std::shared_ptr<SnapshotStream> stream, std::function<void(Tag*)> start) {
   auto wait = io::wait_for<bool>([&](io::Completion<bool> done) -> io::Work {
     Tag* const tag = new SnapshotStep(std::move(done), stream);
-    tag->goes_in();
+    tag->before_enqueue();
     start(tag);
     return [stream] {
       stream->cancelled = true;
@@ -72,16 +72,17 @@ io::Task<bool> step(std::shared_ptr<SnapshotStream> stream, std::function<void(T
 
 class GrpcMaintenance final : public MaintenanceChannel {
  public:
-  explicit GrpcMaintenance(std::shared_ptr<Wire> wire)
-      : wire_(std::move(wire)),
-        maintenance_(pb::Maintenance::NewStub(wire_->channel())),
-        cluster_(pb::Cluster::NewStub(wire_->channel())) {}
+  explicit GrpcMaintenance(std::shared_ptr<GrpcConnection> connection)
+      : connection_(std::move(connection)),
+        maintenance_(pb::Maintenance::NewStub(connection_->channel())),
+        cluster_(pb::Cluster::NewStub(connection_->channel())) {}
 
   io::Task<Result<StatusReply>> status(io::Duration deadline) override {
     const auto prepare = [s = maintenance_](auto* context, const auto& request, auto* queue) {
       return s->PrepareAsyncStatus(context, request, queue);
     };
-    HANSA_CO_TRY(const auto reply, co_await unary<pb::StatusResponse>(wire_, prepare, pb::StatusRequest{}, deadline));
+    HANSA_CO_TRY(const auto reply,
+                 co_await unary<pb::StatusResponse>(connection_, prepare, pb::StatusRequest{}, deadline));
     co_return status_of(reply);
   }
 
@@ -90,7 +91,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
       return s->PrepareAsyncMemberList(context, request, queue);
     };
     HANSA_CO_TRY(const auto reply,
-                 co_await unary<pb::MemberListResponse>(wire_, prepare, pb::MemberListRequest{}, deadline));
+                 co_await unary<pb::MemberListResponse>(connection_, prepare, pb::MemberListRequest{}, deadline));
     co_return members_of(reply);
   }
 
@@ -101,7 +102,8 @@ class GrpcMaintenance final : public MaintenanceChannel {
     pb::MemberAddRequest message;
     message.add_peerurls(peer_url);
     message.set_islearner(learner);
-    HANSA_CO_TRY(const auto reply, co_await unary<pb::MemberAddResponse>(wire_, prepare, std::move(message), deadline));
+    HANSA_CO_TRY(const auto reply,
+                 co_await unary<pb::MemberAddResponse>(connection_, prepare, std::move(message), deadline));
     MembersReply out = members_of(reply);
     out.added = reply.member().id();
     co_return out;
@@ -113,7 +115,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
     };
     pb::MemberRemoveRequest message;
     message.set_id(id);
-    HANSA_CO_CHECK(co_await unary<pb::MemberRemoveResponse>(wire_, prepare, std::move(message), deadline));
+    HANSA_CO_CHECK(co_await unary<pb::MemberRemoveResponse>(connection_, prepare, std::move(message), deadline));
     co_return Result<void>{};
   }
 
@@ -124,7 +126,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
     pb::MemberUpdateRequest message;
     message.set_id(id);
     message.add_peerurls(peer_url);
-    HANSA_CO_CHECK(co_await unary<pb::MemberUpdateResponse>(wire_, prepare, std::move(message), deadline));
+    HANSA_CO_CHECK(co_await unary<pb::MemberUpdateResponse>(connection_, prepare, std::move(message), deadline));
     co_return Result<void>{};
   }
 
@@ -134,7 +136,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
     };
     pb::MemberPromoteRequest message;
     message.set_id(id);
-    HANSA_CO_CHECK(co_await unary<pb::MemberPromoteResponse>(wire_, prepare, std::move(message), deadline));
+    HANSA_CO_CHECK(co_await unary<pb::MemberPromoteResponse>(connection_, prepare, std::move(message), deadline));
     co_return Result<void>{};
   }
 
@@ -144,7 +146,7 @@ class GrpcMaintenance final : public MaintenanceChannel {
     };
     pb::MoveLeaderRequest message;
     message.set_targetid(to);
-    HANSA_CO_CHECK(co_await unary<pb::MoveLeaderResponse>(wire_, prepare, std::move(message), deadline));
+    HANSA_CO_CHECK(co_await unary<pb::MoveLeaderResponse>(connection_, prepare, std::move(message), deadline));
     co_return Result<void>{};
   }
 
@@ -164,17 +166,17 @@ class GrpcMaintenance final : public MaintenanceChannel {
     const auto prepare = [s = maintenance_](auto* context, const auto& request, auto* queue) {
       return s->PrepareAsyncDefragment(context, request, queue);
     };
-    HANSA_CO_CHECK(co_await unary<pb::DefragmentResponse>(wire_, prepare, pb::DefragmentRequest{}, deadline));
+    HANSA_CO_CHECK(co_await unary<pb::DefragmentResponse>(connection_, prepare, pb::DefragmentRequest{}, deadline));
     co_return Result<void>{};
   }
 
   io::Task<Result<void>> snapshot(std::function<Result<void>(std::string_view)> take, io::Duration deadline) override {
     const Deadline end = deadline_in(deadline);
-    HANSA_CO_TRY(const std::string token, co_await wire_->token(end));
+    HANSA_CO_TRY(const std::string token, co_await connection_->token(end));
     auto stream = std::make_shared<SnapshotStream>();
     if (!token.empty()) stream->context.AddMetadata("token", token);
     stream->context.set_deadline(end);
-    stream->reader = maintenance_->PrepareAsyncSnapshot(&stream->context, pb::SnapshotRequest{}, wire_->queue());
+    stream->reader = maintenance_->PrepareAsyncSnapshot(&stream->context, pb::SnapshotRequest{}, connection_->queue());
     Result<void> taken;
     const bool started = co_await step(stream, [&stream](Tag* tag) { stream->reader->StartCall(tag); });
     bool more = started;
@@ -187,8 +189,8 @@ class GrpcMaintenance final : public MaintenanceChannel {
     if (!taken) stream->context.TryCancel();
     co_await step(stream, [&stream](Tag* tag) { stream->reader->Finish(&stream->status, tag); });
     if (!taken) co_return taken;
-    if (stream->status.error_code() == grpc::StatusCode::UNAUTHENTICATED) wire_->drop_token(token);
-    if (!stream->status.ok()) co_return error_of(stream->status, wire_->endpoint(), stream->cancelled);
+    if (stream->status.error_code() == grpc::StatusCode::UNAUTHENTICATED) connection_->drop_token(token);
+    if (!stream->status.ok()) co_return error_of(stream->status, connection_->endpoint(), stream->cancelled);
     co_return Result<void>{};
   }
 
@@ -201,10 +203,10 @@ class GrpcMaintenance final : public MaintenanceChannel {
     message.set_action(action);
     message.set_memberid(one.member);
     message.set_alarm(type_of(one.kind));
-    co_return co_await unary<pb::AlarmResponse>(wire_, prepare, std::move(message), deadline);
+    co_return co_await unary<pb::AlarmResponse>(connection_, prepare, std::move(message), deadline);
   }
 
-  std::shared_ptr<Wire> wire_;
+  std::shared_ptr<GrpcConnection> connection_;
   std::shared_ptr<pb::Maintenance::Stub> maintenance_;
   std::shared_ptr<pb::Cluster::Stub> cluster_;
 };
@@ -213,8 +215,8 @@ class GrpcMaintenance final : public MaintenanceChannel {
 
 Result<std::shared_ptr<MaintenanceChannel>> make_maintenance(std::shared_ptr<GrpcRuntime::Pump> pump,
                                                              const ChannelSettings& settings) {
-  HANSA_TRY(auto wire, Wire::open(std::move(pump), settings));
-  return std::shared_ptr<MaintenanceChannel>(std::make_shared<GrpcMaintenance>(std::move(wire)));
+  HANSA_TRY(auto connection, GrpcConnection::open(std::move(pump), settings));
+  return std::shared_ptr<MaintenanceChannel>(std::make_shared<GrpcMaintenance>(std::move(connection)));
 }
 
 }  // namespace hansa::meta::etcd

@@ -7,11 +7,11 @@ namespace hansa::meta::etcd {
 namespace {
 
 constexpr int stream_window = 4 * 1024 * 1024;  // bytes
-constexpr int reconnect_least_ms = 100;
-constexpr int reconnect_most_ms = 500;
-constexpr int connect_patience_ms = 1500;  // with TLS, to a machine that is far away or short of CPU
+constexpr int min_reconnect_backoff_ms = 100;
+constexpr int max_reconnect_backoff_ms = 500;
+constexpr int connect_timeout_ms = 1500;  // Allows for a TLS handshake with a distant or overloaded machine.
 constexpr int keep_alive_ms = 10'000;
-constexpr int keep_alive_patience_ms = 5'000;
+constexpr int keep_alive_timeout_ms = 5'000;
 constexpr std::size_t max_pem = 1024 * 1024;  // bytes
 
 Result<std::string> read_pem(const std::string& path) {
@@ -21,7 +21,7 @@ Result<std::string> read_pem(const std::string& path) {
   if (stream.is_open()) text << stream.rdbuf();
   if (!stream.is_open() || stream.bad() || text.str().empty() || text.str().size() > max_pem) {
     return make_error(ErrorCode::invalid, Subject::config,
-                      "the certificate file " + path + " for etcd cannot be read; check its name and permissions");
+                      "failed to read the etcd certificate file " + path + "; check its path and permissions");
   }
   return text.str();
 }
@@ -44,8 +44,9 @@ std::string target_of(std::string endpoint) {
   return endpoint;
 }
 
-// What proves that nothing was proposed: gRPC's words before a request has left, etcd's before it hands one to Raft.
-// Everything else that is UNAVAILABLE comes later: timeouts, a stopped server, a changed leader, a lost connection.
+// Returns true if the message of an UNAVAILABLE status proves that the request was never proposed to Raft. gRPC
+// produces these messages before it sends a request, and etcd before it proposes one. All other causes (a timeout, a
+// stopped server, a leader change, a lost connection) can occur after the proposal.
 bool never_proposed(std::string_view message) {
   if (message.starts_with("etcdserver: ")) {
     for (const std::string_view text :
@@ -63,27 +64,28 @@ bool never_proposed(std::string_view message) {
 
 ErrorCode code_of(const grpc::Status& status) {
   const std::string message = status.error_message();
-  const auto says = [&message](std::string_view part) { return message.find(part) != std::string_view::npos; };
+  const auto mentions = [&message](std::string_view part) { return message.find(part) != std::string_view::npos; };
   switch (status.error_code()) {
     case grpc::StatusCode::UNAVAILABLE: return never_proposed(message) ? ErrorCode::unavailable : ErrorCode::ambiguous;
     case grpc::StatusCode::RESOURCE_EXHAUSTED:
-      if (says("space exceeded")) return ErrorCode::out_of_space;
-      return says("too many requests") ? ErrorCode::unavailable : ErrorCode::too_large;
-    case grpc::StatusCode::OUT_OF_RANGE:  // a member that lags behind has not seen what another told
-      return says("future revision") ? ErrorCode::unavailable : ErrorCode::range;
+      if (mentions("space exceeded")) return ErrorCode::out_of_space;
+      return mentions("too many requests") ? ErrorCode::unavailable : ErrorCode::too_large;
+    case grpc::StatusCode::OUT_OF_RANGE:  // A lagging member may not yet have a revision that another member reported.
+      return mentions("future revision") ? ErrorCode::unavailable : ErrorCode::range;
     case grpc::StatusCode::INVALID_ARGUMENT:
-      if (says("request is too large")) return ErrorCode::too_large;
-      return says("user name is empty") || says("revision of auth store is old") ? ErrorCode::unauthenticated
-                                                                                 : ErrorCode::invalid;
+      if (mentions("request is too large")) return ErrorCode::too_large;
+      return mentions("user name is empty") || mentions("revision of auth store is old") ? ErrorCode::unauthenticated
+                                                                                         : ErrorCode::invalid;
     case grpc::StatusCode::UNAUTHENTICATED: return ErrorCode::unauthenticated;
     case grpc::StatusCode::PERMISSION_DENIED: return ErrorCode::denied;
     case grpc::StatusCode::NOT_FOUND: return ErrorCode::not_found;
     case grpc::StatusCode::ALREADY_EXISTS: return ErrorCode::exists;
     case grpc::StatusCode::FAILED_PRECONDITION:
-      return says("not leader") ? ErrorCode::unavailable : ErrorCode::precondition;
-    case grpc::StatusCode::UNKNOWN:  // Raft's own word when it has not taken it
-      return says("raft proposal dropped") ? ErrorCode::unavailable : ErrorCode::ambiguous;
-    case grpc::StatusCode::DATA_LOSS: return ErrorCode::unavailable;  // the alarm CORRUPT: applied without effect
+      return mentions("not leader") ? ErrorCode::unavailable : ErrorCode::precondition;
+    case grpc::StatusCode::UNKNOWN:  // Raft reports a rejected proposal with this code.
+      return mentions("raft proposal dropped") ? ErrorCode::unavailable : ErrorCode::ambiguous;
+    // The CORRUPT alarm is active, so the request had no effect.
+    case grpc::StatusCode::DATA_LOSS: return ErrorCode::unavailable;
     case grpc::StatusCode::UNIMPLEMENTED: return ErrorCode::unsupported;
     default: return ErrorCode::ambiguous;
   }
@@ -97,7 +99,7 @@ GrpcRuntime::Pump::Pump() {
   thread = std::thread([this] {
     void* tag = nullptr;
     bool ok = false;
-    while (queue.Next(&tag, &ok)) Tag::comes_out(tag)->done(ok);
+    while (queue.Next(&tag, &ok)) Tag::after_dequeue(tag)->done(ok);
   });
 }
 
@@ -154,33 +156,36 @@ StatusReply status_of(const etcdserverpb::StatusResponse& reply) {
 
 // ---- the connection ---------------------------------------------------------------------------------------------
 
-Result<std::shared_ptr<Wire>> Wire::open(std::shared_ptr<GrpcRuntime::Pump> pump, const ChannelSettings& settings) {
+Result<std::shared_ptr<GrpcConnection>> GrpcConnection::open(std::shared_ptr<GrpcRuntime::Pump> pump,
+                                                             const ChannelSettings& settings) {
   if (target_of(settings.endpoint).empty()) {
-    return make_error(ErrorCode::invalid, Subject::config, "an endpoint of etcd is empty; it must be host:port");
+    return make_error(ErrorCode::invalid, Subject::config, "an etcd endpoint is empty; it must be host:port");
   }
   HANSA_TRY(const auto secrets, credentials(settings));
   grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // a connection of its own
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // Do not share the connection with other channels.
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  // Trying again is ours (H8). gRPC's filter for it (1.51) also stops the process when a server that is being stopped
-  // ends a stream without a status, as etcd does over TLS.
+  // The store does its own retries (H8). In addition, the retry filter of gRPC 1.51 aborts the process when a stopping
+  // server ends a stream without a status, which etcd does over TLS.
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, reconnect_least_ms);
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, connect_patience_ms);  // of one try, whatever its name says
-  arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, reconnect_most_ms);
+  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, min_reconnect_backoff_ms);
+  // Despite its name, this is the timeout of one connection attempt.
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, connect_timeout_ms);
+  arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, max_reconnect_backoff_ms);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, keep_alive_ms);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, keep_alive_patience_ms);
-  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);  // a quiet watch is asked after for ever, not twice
-  // A window that is large from the start, instead of one that grows by measuring the line with a ping at each answer.
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, keep_alive_timeout_ms);
+  // Keep pinging on an idle watch. The default stops after two pings.
+  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  // Use a large fixed window. Growing it dynamically would cost a ping for each response.
   arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
   arguments.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, stream_window);
   arguments.SetMaxReceiveMessageSize(-1);
-  std::shared_ptr<Wire> wire(new Wire(std::move(pump), settings));
-  wire->channel_ = grpc::CreateCustomChannel(target_of(settings.endpoint), secrets, arguments);
-  return wire;
+  std::shared_ptr<GrpcConnection> connection(new GrpcConnection(std::move(pump), settings));
+  connection->channel_ = grpc::CreateCustomChannel(target_of(settings.endpoint), secrets, arguments);
+  return connection;
 }
 
-io::Task<Result<std::string>> Wire::token(Deadline deadline) {
+io::Task<Result<std::string>> GrpcConnection::token(Deadline deadline) {
   if (settings_.user.empty()) co_return std::string();
   {
     const MutexLock guard(mutex_);
@@ -196,7 +201,7 @@ io::Task<Result<std::string>> Wire::token(Deadline deadline) {
   if (!reply && (reply.error().code == ErrorCode::invalid || reply.error().code == ErrorCode::precondition)) {
     Error error = std::move(reply).error();
     error.code = ErrorCode::unauthenticated;
-    co_return std::move(error).with_context("logging in as \"" + settings_.user + "\"");
+    co_return std::move(error).with_context("failed to authenticate to etcd as \"" + settings_.user + "\"");
   }
   if (!reply) co_return std::move(reply).error();
   const MutexLock guard(mutex_);
@@ -204,19 +209,20 @@ io::Task<Result<std::string>> Wire::token(Deadline deadline) {
   co_return token_;
 }
 
-void Wire::connect_again() {
+void GrpcConnection::reconnect() {
   const Deadline now = gpr_now(GPR_CLOCK_MONOTONIC);
   {
     const MutexLock guard(mutex_);
-    if (gpr_time_cmp(now, gpr_time_add(connected_last_, gpr_time_from_millis(reconnect_most_ms, GPR_TIMESPAN))) < 0) {
+    if (gpr_time_cmp(now, gpr_time_add(last_reconnect_, gpr_time_from_millis(max_reconnect_backoff_ms, GPR_TIMESPAN))) <
+        0) {
       return;
     }
-    connected_last_ = now;
+    last_reconnect_ = now;
   }
   grpc::experimental::ChannelResetConnectionBackoff(channel_.get());
 }
 
-void Wire::drop_token(const std::string& token) {
+void GrpcConnection::drop_token(const std::string& token) {
   const MutexLock guard(mutex_);
   if (token_ == token) token_.clear();
 }

@@ -5,7 +5,7 @@ namespace {
 
 namespace pb = etcdserverpb;
 
-// A tag that completes a wait with whether the step went well, and frees itself.
+// A tag that reports whether one stream operation succeeded, and then deletes itself.
 class Step final : public Tag {
  public:
   explicit Step(io::Completion<bool> done, std::shared_ptr<void> keep)
@@ -17,10 +17,10 @@ class Step final : public Tag {
 
  private:
   io::Completion<bool> done_;
-  std::shared_ptr<void> keep_;  // the stream outlives its step
+  std::shared_ptr<void> keep_;  // Keeps the stream alive until the operation completes.
 };
 
-// A bidirectional stream and one step of it at a time.
+// A bidirectional stream with at most one operation in progress.
 template <class Request, class Reply>
 struct Stream : std::enable_shared_from_this<Stream<Request, Reply>> {
   grpc::ClientContext context;
@@ -29,7 +29,7 @@ struct Stream : std::enable_shared_from_this<Stream<Request, Reply>> {
   Reply reply;
   grpc::Status status;
   std::atomic<bool> cancelled = false;
-  bool alive = false;  // its last step went well
+  bool alive = false;  // True if the last operation succeeded.
 
   void cancel() {
     cancelled = true;
@@ -42,7 +42,7 @@ struct Stream : std::enable_shared_from_this<Stream<Request, Reply>> {
     auto self = this->shared_from_this();
     auto wait = io::wait_for<bool>([&self, &start](io::Completion<bool> done) -> io::Work {
       Tag* const tag = new Step(std::move(done), self);
-      tag->goes_in();
+      tag->before_enqueue();
       start(tag);
       return [self] { self->cancel(); };
     });
@@ -58,7 +58,8 @@ struct Stream : std::enable_shared_from_this<Stream<Request, Reply>> {
   io::Task<bool> read() {
     return step([this](Tag* tag) { stream->Read(&reply, tag); });
   }
-  // Ends it. Why it had ended, if a step failed: cancelling before the status is there would hide the reason.
+  // Ends the stream and returns the reason. A stream that has already failed is not cancelled, because that would hide
+  // its status.
   io::Task<Error> finish(std::string endpoint) {
     if (alive) context.TryCancel();
     co_await step([this](Tag* tag) { stream->Finish(&status, tag); });
@@ -67,7 +68,7 @@ struct Stream : std::enable_shared_from_this<Stream<Request, Reply>> {
   }
 };
 
-// A watch writes nothing: whatever broke it, another may be opened.
+// A watch writes nothing, so it is always safe to open another one.
 Error broken_watch(Error error) {
   if (error.code == ErrorCode::ambiguous) error.code = ErrorCode::unavailable;
   return error;
@@ -95,8 +96,8 @@ WatchReply reply_of(const pb::WatchResponse& in) {
 
 class GrpcWatch final : public Watch {
  public:
-  GrpcWatch(std::shared_ptr<Wire> wire, std::shared_ptr<WatchStream> stream, std::string token)
-      : wire_(std::move(wire)), stream_(std::move(stream)), token_(std::move(token)) {}
+  GrpcWatch(std::shared_ptr<GrpcConnection> connection, std::shared_ptr<WatchStream> stream, std::string token)
+      : connection_(std::move(connection)), stream_(std::move(stream)), token_(std::move(token)) {}
   ~GrpcWatch() override { stream_->cancel(); }
 
   io::Task<Result<WatchReply>> next() override {
@@ -104,18 +105,19 @@ class GrpcWatch final : public Watch {
     const bool got = co_await stream_->read();
     if (got) {
       WatchReply reply = reply_of(stream_->reply);
-      // Refused, and not for its revision: perhaps the token has run out, which etcd calls "permission denied" here.
-      if (reply.canceled && reply.compacted == 0) wire_->drop_token(token_);
+      // A rejection other than compaction may mean that the token expired, which etcd reports as "permission denied"
+      // here.
+      if (reply.canceled && reply.compacted == 0) connection_->drop_token(token_);
       co_return reply;
     }
     ended_ = true;
-    Error error = co_await stream_->finish(wire_->endpoint());
-    if (error.code == ErrorCode::unauthenticated) wire_->drop_token(token_);
+    Error error = co_await stream_->finish(connection_->endpoint());
+    if (error.code == ErrorCode::unauthenticated) connection_->drop_token(token_);
     co_return broken_watch(std::move(error));
   }
 
  private:
-  std::shared_ptr<Wire> wire_;
+  std::shared_ptr<GrpcConnection> connection_;
   std::shared_ptr<WatchStream> stream_;
   std::string token_;
   bool ended_ = false;
@@ -123,14 +125,14 @@ class GrpcWatch final : public Watch {
 
 }  // namespace
 
-io::Task<Result<std::unique_ptr<Watch>>> open_watch(std::shared_ptr<Wire> wire, std::string key, std::string end,
-                                                    Revision from) {
+io::Task<Result<std::unique_ptr<Watch>>> open_watch(std::shared_ptr<GrpcConnection> connection, std::string key,
+                                                    std::string end, Revision from) {
   constexpr io::Duration login_deadline = std::chrono::seconds(3);
-  HANSA_CO_TRY(const std::string token, co_await wire->token(deadline_in(login_deadline)));
-  auto stub = pb::Watch::NewStub(wire->channel());
+  HANSA_CO_TRY(const std::string token, co_await connection->token(deadline_in(login_deadline)));
+  auto stub = pb::Watch::NewStub(connection->channel());
   auto stream = std::make_shared<WatchStream>();
   if (!token.empty()) stream->context.AddMetadata("token", token);
-  stream->stream = stub->PrepareAsyncWatch(&stream->context, wire->queue());
+  stream->stream = stub->PrepareAsyncWatch(&stream->context, connection->queue());
   auto* create = stream->request.mutable_create_request();
   create->set_key(key);
   create->set_range_end(end);
@@ -139,42 +141,43 @@ io::Task<Result<std::unique_ptr<Watch>>> open_watch(std::shared_ptr<Wire> wire, 
   const bool started = co_await stream->start();
   const bool asked = started && co_await stream->write();
   if (!asked) {
-    Error error = co_await stream->finish(wire->endpoint());
-    if (error.code == ErrorCode::unauthenticated) wire->drop_token(token);
+    Error error = co_await stream->finish(connection->endpoint());
+    if (error.code == ErrorCode::unauthenticated) connection->drop_token(token);
     co_return broken_watch(std::move(error));
   }
-  co_return std::unique_ptr<Watch>(std::make_unique<GrpcWatch>(std::move(wire), std::move(stream), token));
+  co_return std::unique_ptr<Watch>(std::make_unique<GrpcWatch>(std::move(connection), std::move(stream), token));
 }
 
 namespace {
 
-io::Task<Result<io::Duration>> keep_alive_once(std::shared_ptr<Wire> wire, LeaseId lease, std::string token,
-                                               Deadline deadline) {
-  auto stub = pb::Lease::NewStub(wire->channel());
+io::Task<Result<io::Duration>> keep_alive_once(std::shared_ptr<GrpcConnection> connection, LeaseId lease,
+                                               std::string token, Deadline deadline) {
+  auto stub = pb::Lease::NewStub(connection->channel());
   auto stream = std::make_shared<KeepAliveStream>();
   if (!token.empty()) stream->context.AddMetadata("token", token);
   stream->context.set_deadline(deadline);
-  stream->stream = stub->PrepareAsyncLeaseKeepAlive(&stream->context, wire->queue());
+  stream->stream = stub->PrepareAsyncLeaseKeepAlive(&stream->context, connection->queue());
   stream->request.set_id(static_cast<std::int64_t>(lease));
   const bool started = co_await stream->start();
   const bool asked = started && co_await stream->write();
   const bool answered = asked && co_await stream->read();
   const auto seconds = answered ? stream->reply.ttl() : 0;
-  const Error ended = co_await stream->finish(wire->endpoint());
-  if (!answered && ended.code == ErrorCode::unauthenticated) wire->drop_token(token);
+  const Error ended = co_await stream->finish(connection->endpoint());
+  if (!answered && ended.code == ErrorCode::unauthenticated) connection->drop_token(token);
   if (!answered) co_return ended;
-  if (seconds <= 0) co_return make_error(ErrorCode::not_found, "the lease has ended");
+  if (seconds <= 0) co_return make_error(ErrorCode::not_found, "the lease has expired");
   co_return io::Duration(std::chrono::seconds(seconds));
 }
 
 }  // namespace
 
-io::Task<Result<io::Duration>> keep_alive_logged_in(std::shared_ptr<Wire> wire, LeaseId lease, Deadline deadline) {
-  HANSA_CO_TRY(const std::string token, co_await wire->token(deadline));
-  auto left = co_await keep_alive_once(wire, lease, token, deadline);
+io::Task<Result<io::Duration>> authenticated_keep_alive(std::shared_ptr<GrpcConnection> connection, LeaseId lease,
+                                                        Deadline deadline) {
+  HANSA_CO_TRY(const std::string token, co_await connection->token(deadline));
+  auto left = co_await keep_alive_once(connection, lease, token, deadline);
   if (left || left.error().code != ErrorCode::unauthenticated || token.empty()) co_return left;
-  HANSA_CO_TRY(const std::string fresh, co_await wire->token(deadline));
-  co_return co_await keep_alive_once(wire, lease, fresh, deadline);
+  HANSA_CO_TRY(const std::string fresh, co_await connection->token(deadline));
+  co_return co_await keep_alive_once(connection, lease, fresh, deadline);
 }
 
 }  // namespace hansa::meta::etcd

@@ -1,4 +1,4 @@
-// The streaming calls: watches, and a lease's keep-alive as one round trip. Private to this room.
+// The streaming gRPC calls: watches and lease renewal. Private to this module.
 #pragma once
 
 #include <memory>
@@ -8,10 +8,13 @@
 
 namespace hansa::meta::etcd {
 
-// Opens the stream and asks for the watch; what the server says of it comes with the first replies.
-io::Task<Result<std::unique_ptr<Watch>>> open_watch(std::shared_ptr<Wire> wire, std::string key, std::string end,
-                                                    Revision from);
+// Opens a stream and requests the watch. The server accepts or rejects it in the first replies.
+io::Task<Result<std::unique_ptr<Watch>>> open_watch(std::shared_ptr<GrpcConnection> connection, std::string key,
+                                                    std::string end, Revision from);
 
-io::Task<Result<io::Duration>> keep_alive_logged_in(std::shared_ptr<Wire> wire, LeaseId lease, Deadline deadline);
+// Renews the lease with one request and response, and returns its TTL. Retries once with a new token if the server
+// rejects the token.
+io::Task<Result<io::Duration>> authenticated_keep_alive(std::shared_ptr<GrpcConnection> connection, LeaseId lease,
+                                                        Deadline deadline);
 
 }  // namespace hansa::meta::etcd

@@ -12,9 +12,9 @@ std::string LoadPages::end() const {
   return prefix_end(std::string_view(key_).substr(0, shared_));
 }
 
-bool LoadPages::go_on(const RangeReply& reply, std::size_t limit) {
+bool LoadPages::advance(const RangeReply& reply, std::size_t limit) {
   if (reply.more && !reply.values.empty()) {
-    // As many keys as a page has share so much: what else does cannot be much more.
+    // A full page of keys shares this prefix, so it is unlikely that many more pages share it.
     const std::string& first = reply.values.front().key;
     const std::string& last = reply.values.back().key;
     shared_ =
@@ -24,7 +24,7 @@ bool LoadPages::go_on(const RangeReply& reply, std::size_t limit) {
   }
   key_ = end();
   if (key_ == prefix_end(prefix_)) return false;
-  // Too few: wider from here on.
+  // The page was less than half full, so widen the range.
   if (reply.values.size() < limit / 2) shared_ = prefix_.size() + (shared_ - prefix_.size()) / 2;
   shared_ = std::min(shared_, key_.size());
   return true;

@@ -1,10 +1,9 @@
-// LoadPages: the ranges in which all keys of a prefix are read. etcd looks at every key up to a range's end, whatever
-// its limit, and takes no writes meanwhile: so each range ends soon after what a page of it can give.
+// LoadPages chooses the key ranges in which to read all keys of a prefix from etcd. etcd visits every key up to the end
+// of a range regardless of the limit, and blocks writes meanwhile. Each range therefore ends soon after the keys that
+// fit in one page. The class does no I/O.
 //
 //   LoadPages pages("hansa/");
-//   do { reply = range(pages.key(), pages.end(), limit); } while (pages.go_on(reply, limit));
-//
-// A value, without I/O.
+//   do { reply = range(pages.key(), pages.end(), limit); } while (pages.advance(reply, limit));
 #pragma once
 
 #include <cstddef>
@@ -21,13 +20,14 @@ class LoadPages {
 
   const std::string& key() const { return key_; }
   std::string end() const;
-  // `reply` is that of [key(), end()) with `limit`. False: those were the last keys.
-  bool go_on(const RangeReply& reply, std::size_t limit);
+  // Moves to the next range, given the reply for [key(), end()) with `limit`. Returns false if all keys have been read.
+  bool advance(const RangeReply& reply, std::size_t limit);
 
  private:
   std::string prefix_;
   std::string key_;
-  std::size_t shared_;  // so much of key() has what is asked for next in common; at least the prefix
+  // The next range covers the keys that share this many leading bytes with key(). At least the length of the prefix.
+  std::size_t shared_;
 };
 
 }  // namespace hansa::meta::etcd

@@ -11,15 +11,15 @@ namespace {
 
 constexpr std::size_t limit = 100;
 
-struct Course {
+struct ScanResult {
   std::vector<std::string> read;
   std::size_t ranges = 0;
-  std::size_t looked_at = 0;  // keys, by etcd
+  std::size_t visited = 0;  // The number of keys that etcd would visit.
 };
 
-Course read_all(const std::set<std::string>& keys) {
+ScanResult read_all(const std::set<std::string>& keys) {
   LoadPages pages("hansa/");
-  Course course;
+  ScanResult scan;
   while (true) {
     RangeReply reply;
     for (auto at = keys.lower_bound(pages.key()); at != keys.end() && *at < pages.end(); ++at) {
@@ -27,10 +27,10 @@ Course read_all(const std::set<std::string>& keys) {
       if (reply.values.size() < limit) reply.values.emplace_back().key = *at;
     }
     reply.more = reply.count > reply.values.size();
-    ++course.ranges;
-    course.looked_at += reply.count;
-    for (const auto& value : reply.values) course.read.push_back(value.key);
-    if (!pages.go_on(reply, limit)) return course;
+    ++scan.ranges;
+    scan.visited += reply.count;
+    for (const auto& value : reply.values) scan.read.push_back(value.key);
+    if (!pages.advance(reply, limit)) return scan;
   }
 }
 
@@ -41,7 +41,7 @@ std::string digest(sim::SimRandom& random) {
   return out;
 }
 
-// Records of few large and many small repositories, and keys that begin each other.
+// Returns keys of a few large and many small repositories, and keys that are prefixes of each other.
 std::set<std::string> many_keys(std::uint64_t seed) {
   sim::SimRandom random(seed);
   std::set<std::string> keys = {"hansa/",       "hansa/head",    "hansa/tick",
@@ -54,22 +54,22 @@ std::set<std::string> many_keys(std::uint64_t seed) {
   return keys;
 }
 
-TEST(LoadPages, GiveEveryKeyOnceInOrder) {
+TEST(LoadPages, ReturnsEveryKeyOnceInOrder) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     auto keys = many_keys(seed);
     const std::vector<std::string> all(keys.begin(), keys.end());
-    keys.insert({"hansa", "hansa0", "other/key"});  // of others
+    keys.insert({"hansa", "hansa0", "other/key"});  // Outside the prefix.
     EXPECT_EQ(read_all(keys).read, all);
   }
   EXPECT_TRUE(read_all({}).read.empty());
   EXPECT_EQ(read_all({"hansa/only"}).read, std::vector<std::string>{"hansa/only"});
 }
 
-TEST(LoadPages, LetEtcdLookAtEachKeyAFewTimesAndNotOncePerPage) {
+TEST(LoadPages, EtcdVisitsEachKeyOnlyAFewTimes) {
   const auto keys = many_keys(7);
-  const Course course = read_all(keys);
-  EXPECT_LT(course.looked_at, 20 * keys.size());  // by whole ranges: 75 times
-  EXPECT_LT(course.ranges, 5 * keys.size() / limit);
+  const ScanResult scan = read_all(keys);
+  EXPECT_LT(scan.visited, 20 * keys.size());  // With ranges up to the end of the prefix, the factor is 75.
+  EXPECT_LT(scan.ranges, 5 * keys.size() / limit);
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
-// A view that the store's history no longer reaches back to: copied from another member, checked, else read from etcd.
+// Tests for a view that is older than etcd's retained history. It is copied from a peer and verified, or else loaded
+// from etcd.
 #include <gtest/gtest.h>
 
 #include "meta/etcd/store.h"
@@ -49,7 +50,7 @@ class PeerViewTest : public ::testing::Test {
                                                  .deletes = {}}));
     ASSERT_TRUE(outcome && outcome->status == CommitStatus::committed);
   }
-  // This member's view falls behind the history that etcd keeps.
+  // Makes this member's view older than etcd's retained history.
   void fall_behind() {
     committed("old", "2");
     committed("new", "1");
@@ -67,7 +68,7 @@ class PeerViewTest : public ::testing::Test {
     HANSA_CHECK(peer_->copy_view(copied));
     return std::string(copied);
   }
-  void expect_truth() {
+  void expect_view_matches_etcd() {
     const auto view = mine_->snapshot().value();
     std::map<std::string, std::pair<std::string, Revision>> shown;
     std::map<std::string, std::pair<std::string, Revision>> truth;
@@ -94,23 +95,23 @@ TEST_F(PeerViewTest, AViewThatIsTooOldIsCopiedFromAPeerAndTheCopyRemoved) {
   fall_behind();
   mine_ = open("/mine/view.db", giving([this] { return copy_of_peer(); }));
   EXPECT_EQ(mine_->health().copied_views, 1u);
-  expect_truth();
-  EXPECT_FALSE(disk_.info(copied)) << "it is of no use any more";
+  expect_view_matches_etcd();
+  EXPECT_FALSE(disk_.info(copied)) << "the copy must be removed after loading";
   committed("new", "2");
   EXPECT_TRUE(sim::run(world_, executor_, mine_->barrier()));
-  expect_truth();
+  expect_view_matches_etcd();
 }
 
-TEST_F(PeerViewTest, ACopyThatIsTooOldItselfIsNotAskedForTwice) {
+TEST_F(PeerViewTest, PeerIsAskedOnlyOnceIfItsCopyIsTooOld) {
   committed("old", "2");
   ASSERT_TRUE(peer_->copy_view("/peer/early.db"));
   fall_behind();
   mine_ = open("/mine/view.db", giving([]() -> Result<std::string> { return std::string("/peer/early.db"); }));
   EXPECT_EQ(asked_, 1);
-  expect_truth();
+  expect_view_matches_etcd();
 }
 
-TEST_F(PeerViewTest, WhatIsNoCopyOfThisStoreIsLeftAside) {
+TEST_F(PeerViewTest, InvalidCopyIsIgnored) {
   fall_behind();
   const auto nonsense = [this]() -> Result<std::string> {
     HANSA_TRY(const auto file, disk_.open(copied, io::OpenMode::create));
@@ -119,7 +120,7 @@ TEST_F(PeerViewTest, WhatIsNoCopyOfThisStoreIsLeftAside) {
   };
   mine_ = open("/mine/view.db", giving(nonsense));
   EXPECT_EQ(mine_->health().copied_views, 0u);
-  expect_truth();
+  expect_view_matches_etcd();
 }
 
 TEST_F(PeerViewTest, WithoutAPeerEtcdIsRead) {
@@ -128,14 +129,14 @@ TEST_F(PeerViewTest, WithoutAPeerEtcdIsRead) {
       open("/mine/view.db",
            giving([]() -> Result<std::string> { return make_error(ErrorCode::not_found, "no member gave a copy"); }));
   EXPECT_EQ(asked_, 1);
-  expect_truth();
+  expect_view_matches_etcd();
 }
 
-TEST_F(PeerViewTest, AViewThatCanGoOnAsksNobody) {
+TEST_F(PeerViewTest, ViewThatCanResumeDoesNotAskPeers) {
   committed("new", "1");
   mine_ = open("/mine/view.db", giving([this] { return copy_of_peer(); }));
   EXPECT_EQ(asked_, 0);
-  expect_truth();
+  expect_view_matches_etcd();
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Whether etcd answers: what lets requests fail fast while it is away, and the probe that finds out when it is back.
+// Tracks whether etcd is reachable. Requests fail fast during an outage, and a background probe detects its end.
 #include <algorithm>
 
 #include "meta/etcd/store_impl.h"
@@ -9,16 +9,17 @@ namespace {
 constexpr io::Duration healthy_probe_interval = std::chrono::seconds(5);
 constexpr io::Duration probe_attempt = std::chrono::milliseconds(500);
 
-// etcd found that its members' data differs, and refuses all else from then on.
-bool says_corrupt(const StatusReply& status) {
+// Returns true if etcd has found that its members' data differs. It then rejects all other requests.
+bool reports_corruption(const StatusReply& status) {
   return std::ranges::any_of(status.errors, [](const auto& text) { return text.find("CORRUPT") != std::string::npos; });
 }
 
 constexpr std::string_view corrupt_store =
-    "etcd says that its members' data differs (alarm CORRUPT) and refuses reads and writes; replace the member that is "
-    "wrong, or restore: see docs/operations/cluster.md";
+    "etcd reports that its members' data differs (alarm CORRUPT) and rejects reads and writes; replace the corrupt "
+    "member or restore from a backup: see docs/how-to/recover-a-cluster.md";
 
-// As long as this it is worth waiting for the end of an outage; later every pull would only take that much longer.
+// Requests wait for the probe only during the first part of an outage. After that, waiting would just slow down every
+// pull.
 constexpr io::Duration short_outage = std::chrono::seconds(5);
 
 bool is_refusal(const Error& error) {
@@ -36,41 +37,42 @@ void EtcdStore::set_reachable(bool reachable) {
     changed = health_.reachable != reachable;
     health_.reachable = reachable;
     if (reachable) {
-      lost_since_.reset();
-    } else if (!lost_since_) {
-      lost_since_ = clock_.boot();
+      unreachable_since_.reset();
+    } else if (!unreachable_since_) {
+      unreachable_since_ = clock_.boot();
     }
     if (reachable) waiting.swap(wait_reachable_);
     if (reachable) refusal_.reset();
-    if (!reachable && probe_rests_) waiting.push_back(*std::exchange(probe_rests_, std::nullopt));
+    if (!reachable && probe_wakeup_) waiting.push_back(*std::exchange(probe_wakeup_, std::nullopt));
   }
   for (const auto& one : waiting) one.complete(true);
-  if (changed && reachable) log_.info("the metadata store answers");
-  if (changed && !reachable) log_.warn("the metadata store does not answer");
+  if (changed && reachable) log_.info("the metadata store is reachable");
+  if (changed && !reachable) log_.warn("the metadata store is unreachable");
 }
 
-void EtcdStore::suspect() {
-  std::optional<io::Completion<Result<bool>>> rests;
+void EtcdStore::wake_probe() {
+  std::optional<io::Completion<Result<bool>>> wakeup;
   {
     const MutexLock guard(health_mutex_);
-    rests.swap(probe_rests_);
+    wakeup.swap(probe_wakeup_);
   }
-  if (rests) rests->complete(true);
+  if (wakeup) wakeup->complete(true);
 }
 
-std::optional<Result<void>> EtcdStore::admitted() const {
+std::optional<Result<void>> EtcdStore::known_availability() const {
   if (closed_) return make_error(ErrorCode::unavailable, "this node is stopping");
   const MutexLock guard(health_mutex_);
   if (refusal_) return *refusal_;
   if (health_.reachable) return Result<void>{};
-  if (lost_since_ && clock_.boot() - *lost_since_ > short_outage) {
-    return make_error(ErrorCode::unavailable, "the metadata store has been away for a while; try again later");
+  if (unreachable_since_ && clock_.boot() - *unreachable_since_ > short_outage) {
+    return make_error(ErrorCode::unavailable,
+                      "the metadata store has been unreachable for several seconds; try again later");
   }
   return std::nullopt;
 }
 
-io::Task<Result<void>> EtcdStore::admit() {
-  if (auto known = admitted()) co_return *std::move(known);
+io::Task<Result<void>> EtcdStore::wait_until_available() {
+  if (auto known = known_availability()) co_return *std::move(known);
   auto wait = io::wait_for<Result<bool>>([this](io::Completion<Result<bool>> done) -> io::Work {
     const MutexLock guard(health_mutex_);
     if (health_.reachable) {
@@ -85,7 +87,7 @@ io::Task<Result<void>> EtcdStore::admit() {
   auto reached = co_await io::with_deadline(options_.fast_fail, waiting(std::move(wait)));
   if (reached) co_return Result<void>{};
   if (reached.error().code == ErrorCode::cancelled) co_return std::move(reached).error();
-  co_return make_error(ErrorCode::unavailable, "the metadata store cannot be reached now; try again later");
+  co_return make_error(ErrorCode::unavailable, "the metadata store is unreachable; try again later");
 }
 
 io::Task<void> EtcdStore::probe_loop() {
@@ -97,20 +99,20 @@ io::Task<void> EtcdStore::probe_loop() {
       const MutexLock guard(health_mutex_);
       refusal_ = probed.error();
     }
-    if (!probed) log_.debug("the metadata store does not answer", {{"error", probed.error().message}});
-    auto rested = co_await rest(probed.has_value());
-    if (!rested) co_return;
+    if (!probed) log_.debug("failed to probe the metadata store", {{"error", probed.error().message}});
+    auto slept = co_await wait_for_next_probe(probed.has_value());
+    if (!slept) co_return;
   }
 }
 
-// Long while all is well; a barrier or commit that fails ends that.
-io::Task<Result<void>> EtcdStore::rest(bool well) {
-  if (well) {
+// The interval is long while etcd is healthy. A failed barrier or commit ends it early.
+io::Task<Result<void>> EtcdStore::wait_for_next_probe(bool healthy) {
+  if (healthy) {
     auto wait = io::wait_for<Result<bool>>([this](io::Completion<Result<bool>> done) -> io::Work {
       const MutexLock guard(health_mutex_);
       if (!health_.reachable) done.complete(true);
-      probe_rests_ = done;
-      return [done] { done.complete(make_error(ErrorCode::cancelled, "the probe's rest was cancelled")); };
+      probe_wakeup_ = done;
+      return [done] { done.complete(make_error(ErrorCode::cancelled, "the wait for the next probe was cancelled")); };
     });
     auto waiting = [](auto waited) -> io::Task<Result<bool>> { co_return co_await waited; };
     auto woken = co_await io::with_deadline(healthy_probe_interval, waiting(std::move(wait)));
@@ -120,13 +122,13 @@ io::Task<Result<void>> EtcdStore::rest(bool well) {
   co_return co_await io::sleep_for(options_.probe_interval);
 }
 
-// The endpoint in use; when it does not serve, all others at once, so that one that hangs costs no time.
+// Probes the current endpoint. If it fails, probes all others in parallel, so that one that hangs causes no delay.
 io::Task<Result<void>> EtcdStore::probe() {
   const auto in_use = endpoints_.current();
   auto answered = co_await probe_at(in_use);
-  if (answered) learn(*answered);
+  if (answered) record_status(*answered);
   if (answered) co_return Result<void>{};
-  if (!Endpoints::another_may_help(answered.error())) co_return std::move(answered).error();
+  if (!Endpoints::is_retryable(answered.error())) co_return std::move(answered).error();
   ProbeAll all;
   io::TaskScope scope(executor_);
   for (auto& other : endpoints_.all()) {
@@ -135,7 +137,7 @@ io::Task<Result<void>> EtcdStore::probe() {
   co_await scope.join();
   if (!all.found) co_return all.last ? *all.last : answered.error();
   endpoints_.use(all.found);
-  learn(all.status);
+  record_status(all.status);
   co_return Result<void>{};
 }
 
@@ -151,36 +153,36 @@ io::Task<void> EtcdStore::probe_into(std::shared_ptr<Channel> channel, ProbeAll*
   }
 }
 
-// Whether it answers a linearizable read; what it says of itself is noted.
+// Checks that the endpoint serves a linearizable read, and records its version.
 io::Task<Result<StatusReply>> EtcdStore::probe_at(std::shared_ptr<Channel> channel) {
   HANSA_CO_TRY(StatusReply status, co_await channel->status(probe_attempt));
   const ServerVersion version = parse_version(status.version);
   if (version < oldest_version) {
     co_return make_error(ErrorCode::unsupported, "etcd " + status.version + " is too old; Hansa needs 3.4 or newer");
   }
-  endpoints_.note_reads(channel, reads_are_linearizable(version));
+  endpoints_.set_linearizable(channel, reads_are_linearizable(version));
   HANSA_CO_CHECK(co_await channel->range({.key = key(head_key), .end = {}}, probe_attempt));
   co_return status;
 }
 
-void EtcdStore::learn(const StatusReply& status) {
-  const bool by_log = !endpoints_.trusts(*endpoints_.current());
+void EtcdStore::record_status(const StatusReply& status) {
+  const bool by_log = !endpoints_.has_linearizable_reads(*endpoints_.current());
   by_log_ = by_log;
-  note([&](StoreHealth& health) {
+  update_health([&](StoreHealth& health) {
     health.version = status.version;
     health.db_size = status.db_size;
     const auto limit = static_cast<double>(options_.quota_bytes) * options_.quota_limit;
     health.out_of_space = static_cast<double>(status.db_size) >= limit;
     health.barrier_by_log = by_log;
   });
-  if (by_log && !std::exchange(told_version_, true)) {
+  if (by_log && !std::exchange(warned_about_version_, true)) {
     log_.warn(
-        "linearizable reads of this etcd, or of a member of it, can be stale, so each barrier goes through its log; "
-        "use "
-        "3.4.42, 3.5.28, 3.6.9 or newer",
+        "this etcd version (or that of another etcd member) can return stale reads, so Hansa reads through the Raft "
+        "log instead; data is safe and reads are consistent, but pulls by tag are slower and cause etcd disk writes; "
+        "to avoid this cost, upgrade etcd to 3.4.42, 3.5.28, 3.6.9 or newer",
         {{"version", status.version}});
   }
-  if (says_corrupt(status)) raise("corrupt", corrupt_store);
+  if (reports_corruption(status)) raise_alarm("corrupt", corrupt_store);
 }
 
 }  // namespace hansa::meta::etcd

@@ -24,17 +24,17 @@ ServerVersion parse_version(std::string_view text) {
 }
 
 bool reads_are_linearizable(const ServerVersion& version) {
-  constexpr std::array<ServerVersion, 3> mended{{{3, 4, 42}, {3, 5, 28}, {3, 6, 9}}};
-  for (const auto& from : mended) {
+  constexpr std::array<ServerVersion, 3> fixed_versions{{{3, 4, 42}, {3, 5, 28}, {3, 6, 9}}};
+  for (const auto& from : fixed_versions) {
     if (version.major == from.major && version.minor == from.minor) return version.patch >= from.patch;
   }
-  return version > mended.back();
+  return version > fixed_versions.back();
 }
 
 std::string prefix_end(std::string_view prefix) {
   std::string end(prefix);
   while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) end.pop_back();
-  if (end.empty()) return std::string(1, '\0');  // etcd: every key from here on
+  if (end.empty()) return std::string(1, '\0');  // In etcd, the range end "\0" means no upper bound.
   end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
   return end;
 }
@@ -47,7 +47,7 @@ TxnRequest to_transaction(const Commit& commit, std::string_view prefix,
                           const std::function<Revision(const std::string&)>& mod_of) {
   const std::string base(prefix);
   TxnRequest out;
-  std::map<std::string_view, Revision> known;  // mods that the compares fix
+  std::map<std::string_view, Revision> known;  // The mod revisions that the compares guarantee.
   for (const auto& compare : commit.compares) {
     const bool by_mod = compare.field == Compare::Field::mod;
     out.compares.push_back({.key = base + compare.key,
@@ -69,7 +69,7 @@ TxnRequest to_transaction(const Commit& commit, std::string_view prefix,
       mod = mod_of(key);
       out.compares.push_back({.key = base + key, .field = TxnCompare::Field::mod, .equals = mod});
     }
-    if (mod == 0) continue;  // absent: no event, and head must not count it
+    if (mod == 0) continue;  // Deleting an absent key causes no event, so `head` must not count it.
     ++changes;
     out.success.push_back({.kind = TxnOperation::Kind::remove, .key = base + key, .value = {}, .lease = 0});
   }
@@ -80,7 +80,7 @@ TxnRequest to_transaction(const Commit& commit, std::string_view prefix,
   return out;
 }
 
-bool grows(const Commit& commit) {
+bool adds_keys(const Commit& commit) {
   std::map<std::string_view, Revision> known;
   for (const auto& compare : commit.compares) {
     if (compare.field == Compare::Field::mod) known.emplace(compare.key, compare.equals);
@@ -111,8 +111,8 @@ Sequence check_sequence(HeadPosition& head, const ChangeSet& changes) {
   return next && whole ? Sequence::follows : Sequence::gap;
 }
 
-bool went_back(const HeadPosition& view, Revision applied, std::uint64_t version, std::string_view operation,
-               Revision revision) {
+bool was_rolled_back(const HeadPosition& view, Revision applied, std::uint64_t version, std::string_view operation,
+                     Revision revision) {
   if (mutant(Mutant::rollback_undetected)) {
     return version == 0 && view.version != 0 && revision < applied && operation != view.operation;
   }

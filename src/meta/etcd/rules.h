@@ -1,5 +1,5 @@
-// The decisions of etcd::Store, as pure functions: what a commit becomes, what a version of etcd can be trusted with,
-// and whether a change set follows what the view has.
+// The decision logic of etcd::Store as pure functions: how a commit becomes a transaction, which versions of etcd have
+// reliable reads, and whether a change set continues the history of the view.
 #pragma once
 
 #include <functional>
@@ -17,41 +17,44 @@ struct ServerVersion {
   unsigned patch = 0;
   auto operator<=>(const ServerVersion&) const = default;
 };
-// "3.4.23", "3.6.9-rc.1"; zeros where it is not understood.
+// Parses a version such as "3.4.23" or "3.6.9-rc.1". Returns 0.0.0 if the text is malformed.
 ServerVersion parse_version(std::string_view text);
-// etcd's linearizable reads can be stale before 3.4.42, 3.5.28 and 3.6.9 (H2): a barrier then goes through the log.
+// Returns false for versions before 3.4.42, 3.5.28 and 3.6.9, whose linearizable reads can be stale (H2). Barriers must
+// then go through the Raft log.
 bool reads_are_linearizable(const ServerVersion& version);
-// Older ones lack what Hansa needs (learners).
+// Older versions lack learners, which Hansa needs.
 inline constexpr ServerVersion oldest_version{3, 4, 0};
 
-// First key after all keys with `prefix`.
+// Returns the first key after all keys that start with `prefix`.
 std::string prefix_end(std::string_view prefix);
 
-// Keys that leases take away, in revisions without a head.
+// Returns true for keys that are attached to leases. etcd deletes them in revisions that do not write `head`.
 bool is_leased_key(std::string_view key);
 
-// A commit as a transaction. `mod_of` gives the view's mod of a key (0: absent) for deletes that no compare covers.
+// Converts a commit to an etcd transaction. For a deleted key without a compare, `mod_of` must return its mod revision
+// in the view, or 0 if it is absent.
 TxnRequest to_transaction(const Commit& commit, std::string_view prefix,
                           const std::function<Revision(const std::string& key)>& mod_of);
 
-// Whether a commit makes the store larger: it creates more keys than it deletes. Signs of life, leaderships and marks
-// do not count. Such commits are refused near the quota, while removals go on (H15).
-bool grows(const Commit& commit);
+// Returns true if the commit creates more keys than it deletes. Bookkeeping keys such as liveness leases, task
+// leaderships and watermarks do not count. Near the quota such commits are rejected, while deletes still succeed (H15).
+bool adds_keys(const Commit& commit);
 
-struct HeadPosition {  // of the view
+struct HeadPosition {  // The version and operation id of `head`, which identify the last commit in a view.
   std::uint64_t version = 0;
   std::string operation;
 };
 enum class Sequence : std::uint8_t {
-  follows,  // apply it
-  gap,      // events are missing: load anew
-  foreign,  // somebody else writes below the prefix: apply it, and raise the alarm
+  follows,  // Apply the change set.
+  gap,      // Events are missing. Reload the view.
+  foreign,  // Another program wrote under the prefix. Apply the change set and raise the alarm.
 };
-// `changes` comes after everything at `head`; moves `head` on.
+// Classifies `changes`, the next change set received after `head`, and advances `head`.
 Sequence check_sequence(HeadPosition& head, const ChangeSet& changes);
 
-// Whether what a linearizable read shows proves that the store went back in time (H2).
-bool went_back(const HeadPosition& view, Revision applied, std::uint64_t version, std::string_view operation,
-               Revision revision);
+// Returns true if a linearizable read of `head` (`version`, `operation`, `revision`) proves that etcd was rolled back
+// relative to a view at `view` and revision `applied` (H2).
+bool was_rolled_back(const HeadPosition& view, Revision applied, std::uint64_t version, std::string_view operation,
+                     Revision revision);
 
 }  // namespace hansa::meta::etcd

@@ -5,7 +5,7 @@
 namespace hansa::meta::etcd {
 namespace {
 
-TEST(EtcdRules, OnlyMendedVersionsAreTrustedWithReads) {
+TEST(EtcdRules, OnlyFixedVersionsHaveLinearizableReads) {
   for (const auto* good : {"3.4.42", "3.5.28", "3.6.9", "3.6.10", "3.7.0", "4.0.0"}) {
     EXPECT_TRUE(reads_are_linearizable(parse_version(good))) << good;
   }
@@ -32,7 +32,7 @@ TEST(EtcdRules, ADeleteOfAnAbsentKeyIsACompareAndNotCountedInHead) {
   EXPECT_EQ(request.success[2].value, R"({"op":"op","n":2})");
 }
 
-TEST(EtcdRules, HeadTellsLostEventsAndForeignWritersApart) {
+TEST(EtcdRules, SequenceCheckDistinguishesLostEventsFromForeignWrites) {
   const auto set = [](std::vector<std::string> keys, std::uint64_t version, std::size_t n) {
     ChangeSet changes{.revision = 9, .changes = {}};
     for (auto& key : keys) changes.changes.push_back({.now = {.key = std::move(key), .value = {}}, .deleted = false});
@@ -47,17 +47,17 @@ TEST(EtcdRules, HeadTellsLostEventsAndForeignWritersApart) {
   EXPECT_EQ(judge(set({"a"}, 4, 1)), Sequence::follows);
   EXPECT_EQ(judge(set({"a"}, 5, 1)), Sequence::gap) << "a version is missing";
   EXPECT_EQ(judge(set({"a"}, 4, 2)), Sequence::gap) << "an event is missing";
-  EXPECT_EQ(judge(set({"alive/x", "task/y"}, 0, 0)), Sequence::follows) << "leases that ended";
+  EXPECT_EQ(judge(set({"alive/x", "task/y"}, 0, 0)), Sequence::follows) << "expired leases";
   EXPECT_EQ(judge(set({"alive/x", "tag/y"}, 0, 0)), Sequence::foreign);
 }
 
-TEST(EtcdRules, AStoreWithLessThanTheViewHadWentBack) {
+TEST(EtcdRules, StoreBehindTheViewCountsAsRolledBack) {
   const HeadPosition view{.version = 3, .operation = "op"};
-  EXPECT_FALSE(went_back(view, 10, 3, "op", 10));
-  EXPECT_FALSE(went_back(view, 10, 4, "next", 12));
-  EXPECT_TRUE(went_back(view, 10, 2, "old", 12));
-  EXPECT_TRUE(went_back(view, 10, 3, "other", 12));
-  EXPECT_TRUE(went_back(view, 10, 3, "op", 9));
+  EXPECT_FALSE(was_rolled_back(view, 10, 3, "op", 10));
+  EXPECT_FALSE(was_rolled_back(view, 10, 4, "next", 12));
+  EXPECT_TRUE(was_rolled_back(view, 10, 2, "old", 12));
+  EXPECT_TRUE(was_rolled_back(view, 10, 3, "other", 12));
+  EXPECT_TRUE(was_rolled_back(view, 10, 3, "op", 9));
 }
 
 }  // namespace

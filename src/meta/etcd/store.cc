@@ -7,7 +7,7 @@
 
 namespace hansa::meta::etcd {
 
-Error view_loading() {
+Error view_loading_error() {
   return make_error(ErrorCode::unavailable, "this node's view of the metadata is being loaded; try again soon");
 }
 
@@ -32,26 +32,26 @@ Result<void> EtcdStore::start() {
   const auto position = replica_->position();
   feed_->start_at(position.revision);
   if (!position.origin.empty()) cluster_ = std::strtoull(position.origin.c_str(), nullptr, 10);
-  note([&position](StoreHealth& health) { health.applied = position.revision; });
-  HANSA_CHECK(recall_alarm());
+  update_health([&position](StoreHealth& health) { health.applied = position.revision; });
+  HANSA_CHECK(load_alarm());
   executor_.post([this] {
     scope_.spawn("probe", probe_loop());
     scope_.spawn("barrier", barrier_loop());
     scope_.spawn("follow", follow_loop());
-    scope_.spawn("ends", ends_loop());
+    scope_.spawn("ends", lease_expiry_loop());
   });
   return {};
 }
 
 io::Task<Result<void>> EtcdStore::ready() {
-  bool told = false;
+  bool warned = false;
   while (true) {
     auto passed = co_await barrier();
     if (passed) co_return Result<void>{};
     const ErrorCode code = passed.error().code;
     const bool wait = code == ErrorCode::unavailable || code == ErrorCode::too_many || code == ErrorCode::timeout;
     if (!wait) co_return std::move(passed).error();
-    if (!std::exchange(told, true)) {
+    if (!std::exchange(warned, true)) {
       log_.warn("waiting for the metadata store", {{"error", passed.error().message}});
     }
     HANSA_CO_CHECK(co_await io::sleep_for(options_.probe_interval));
@@ -59,11 +59,11 @@ io::Task<Result<void>> EtcdStore::ready() {
 }
 
 Result<std::unique_ptr<sqlite::ReadTransaction>> EtcdStore::read() {
-  const auto before = gauge_.state();
-  if (before.loading) return view_loading();
+  const auto before = progress_.state();
+  if (before.loading) return view_loading_error();
   HANSA_TRY(auto view, replica_->read());
-  // The view may be emptied at any moment, and says so before; while it is filled it shows some of the old and the new.
-  if (gauge_.state().loads != before.loads || view->revision() == 0) return view_loading();
+  // A reload can start at any moment, but it increments `loads` first. During a reload the view mixes old and new keys.
+  if (progress_.state().loads != before.loads || view->revision() == 0) return view_loading_error();
   return view;
 }
 
@@ -73,43 +73,43 @@ Result<std::unique_ptr<Snapshot>> EtcdStore::snapshot() {
 }
 
 Result<std::unique_ptr<Subscription>> EtcdStore::follow(Revision from, std::function<void(const ChangeSet&)> listener) {
-  // A snapshot may show what the feed tells in the next moment: the listener then hears it once more.
-  // The file itself says how far the view is: its position is told a moment after the commit.
+  // A snapshot may already show a revision that the feed has not published yet. The subscription then starts earlier,
+  // and the listener receives that revision too. The revision is read from the file, because position() is updated only
+  // after the SQLite commit.
   const auto view = replica_->read();
   if (view && from <= (*view)->revision()) from = std::min(from, feed_->newest());
   return feed_->follow(from, std::move(listener));
 }
 
 Revision EtcdStore::mod_in_view(const std::string& name) {
-  return gauge_.state().loading ? 0 : replica_mod(name).value_or(0);
+  return progress_.state().loading ? 0 : replica_mod(name).value_or(0);
 }
 
 // ---- commits ----------------------------------------------------------------------------------------------------
 
 io::Task<Result<CommitOutcome>> EtcdStore::commit(Commit commit) {
   HANSA_CO_CHECK(check_limits(commit));
-  if (health().out_of_space && (grows(commit) || mutant(Mutant::full_store_rejects_deletes))) {
-    co_return make_error(
-        ErrorCode::out_of_space,
-        "the metadata store is nearly full (etcd's quota); delete what is not needed, or raise the quota");
+  if (health().out_of_space && (adds_keys(commit) || mutant(Mutant::full_store_rejects_deletes))) {
+    co_return make_error(ErrorCode::out_of_space,
+                         "the metadata store is close to etcd's quota; delete unneeded content or raise the quota");
   }
-  HANSA_CO_CHECK(co_await admit());
+  HANSA_CO_CHECK(co_await wait_until_available());
   const auto mod_of = [this](const std::string& name) { return mod_in_view(name); };
   TxnRequest request = to_transaction(commit, options_.prefix, mod_of);
-  note([](StoreHealth& health) { ++health.commits; });
+  update_health([](StoreHealth& health) { ++health.commits; });
   HANSA_CO_TRY(const CommitOutcome outcome, co_await send(std::move(request)));
-  if (outcome.status == CommitStatus::unknown) note([](StoreHealth& health) { ++health.unknown; });
+  if (outcome.status == CommitStatus::unknown) update_health([](StoreHealth& health) { ++health.unknown; });
   if (outcome.status == CommitStatus::committed) {
-    // So that whoever wrote sees it in this node's view; a view that lags is no failure of the commit.
-    auto seen = co_await io::with_deadline(options_.view_wait, gauge_.wait_revision(outcome.revision));
+    // Lets the caller read its own write on this node. A lagging view does not make the commit fail.
+    auto seen = co_await io::with_deadline(options_.view_wait, progress_.wait_revision(outcome.revision));
     if (!seen) log_.debug("the view lags behind a commit of this node", {{"revision", outcome.revision}});
   }
   co_return outcome;
 }
 
-// Never twice: only where nothing was proposed another endpoint is asked.
+// Tries another endpoint only if the transaction was certainly not proposed, so it is never applied twice.
 io::Task<Result<CommitOutcome>> EtcdStore::send(TxnRequest request) {
-  Error last = make_error(ErrorCode::unavailable, "no endpoint of etcd is known");
+  Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
   for (std::size_t i = 0; i < endpoints_.size(); ++i) {
     const auto channel = endpoints_.current();
     auto reply = co_await channel->txn(request, std::min(attempt_deadline, options_.commit_deadline));
@@ -117,20 +117,20 @@ io::Task<Result<CommitOutcome>> EtcdStore::send(TxnRequest request) {
     if (reply) co_return CommitOutcome{CommitStatus::conflict, 0};
     last = std::move(reply).error();
     if (last.code == ErrorCode::ambiguous || last.code == ErrorCode::cancelled) {
-      endpoints_.move_on(channel);
-      suspect();
-      log_.warn("a commit's outcome is unknown", {{"error", last.message}});
+      endpoints_.fail_over(channel);
+      wake_probe();
+      log_.warn("failed to confirm a commit to etcd; it may or may not have been applied", {{"error", last.message}});
       co_return CommitOutcome{CommitStatus::unknown, 0};
     }
     if (last.code == ErrorCode::not_found) {
-      co_return make_error(ErrorCode::invalid, "a put names a lease that has ended");
+      co_return make_error(ErrorCode::invalid, "the commit uses a lease that has expired");
     }
-    if (last.code == ErrorCode::out_of_space) note([](StoreHealth& health) { health.out_of_space = true; });
+    if (last.code == ErrorCode::out_of_space) update_health([](StoreHealth& health) { health.out_of_space = true; });
     if (last.code != ErrorCode::unavailable) co_return last;
-    endpoints_.move_on(channel);
+    endpoints_.fail_over(channel);
   }
   set_reachable(false);
-  co_return make_error(ErrorCode::unavailable, "the metadata store cannot be reached now: " + last.message);
+  co_return make_error(ErrorCode::unavailable, "the metadata store is unreachable: " + last.message);
 }
 
 // ---- for the operator and for peers -----------------------------------------------------------------------------
@@ -141,23 +141,23 @@ StoreHealth EtcdStore::health() const {
 }
 
 Result<ViewSums> EtcdStore::sums(const sqlite::SumRange& range) {
-  // A load commits in parts, whose head says nothing of those to come.
-  const bool whole = !gauge_.state().loading;
+  // A load commits in several parts, so `head` does not describe a partly loaded view.
+  const bool whole = !progress_.state().loading;
   const auto before = replica_->position();
   HANSA_TRY(auto sums, replica_->sums(range));
   const auto after = replica_->position();
-  // What moved meanwhile cannot be compared, and so what was committed and is not told yet.
-  const bool still =
-      whole && !gauge_.state().loading && before.head_version == after.head_version && sums.revision == before.revision;
-  return ViewSums{.head_version = still ? before.head_version : 0,
+  // The sums are not comparable if the view changed meanwhile, or if it has a commit that position() does not show yet.
+  const bool stable = whole && !progress_.state().loading && before.head_version == after.head_version &&
+                      sums.revision == before.revision;
+  return ViewSums{.head_version = stable ? before.head_version : 0,
                   .revision = sums.revision,
                   .last = std::move(sums.last),
                   .sums = std::move(sums.sums)};
 }
 
-void EtcdStore::resync(std::string_view why) {
-  note([](StoreHealth& health) { ++health.resyncs; });
-  log_.warn("the view is loaded anew", {{"why", std::string(why)}});
+void EtcdStore::resync(std::string_view reason) {
+  update_health([](StoreHealth& health) { ++health.resyncs; });
+  log_.warn("reloading this node's view of the metadata", {{"error", std::string(reason)}});
   must_discard_ = true;
   must_load_ = true;
   ++resyncs_asked_;
@@ -166,21 +166,22 @@ void EtcdStore::resync(std::string_view why) {
 
 void EtcdStore::set_endpoints(std::vector<ChannelSettings> endpoints) {
   const auto set = endpoints_.set(endpoints);
-  if (!set) log_.error("the endpoints of etcd stay as they were", {{"error", set.error().message}});
+  if (!set)
+    log_.error("failed to update the etcd endpoints; keeping the previous ones", {{"error", set.error().message}});
 }
 
 io::Task<void> EtcdStore::close() {
-  constexpr io::Duration look_again = std::chrono::milliseconds(20);
-  constexpr int looks = 50;
-  // Leases that were just dropped end now, not a TTL later.
+  constexpr io::Duration poll_interval = std::chrono::milliseconds(20);
+  constexpr int max_polls = 50;
+  // Waits for pending revocations, so that released leases end now rather than after their TTL.
   co_await io::yield();
-  for (int i = 0; i < looks && revoking_ > 0; ++i) {
-    auto slept = co_await io::sleep_for(look_again);
+  for (int i = 0; i < max_polls && revoking_ > 0; ++i) {
+    auto slept = co_await io::sleep_for(poll_interval);
     if (!slept) break;
   }
   closed_ = true;
   co_await scope_.close();
-  gauge_.fail(make_error(ErrorCode::unavailable, "this node is stopping"));
+  progress_.fail(make_error(ErrorCode::unavailable, "this node is stopping"));
 }
 
 Result<std::unique_ptr<Store>> Store::open(io::Disk& disk, io::Clock& clock, io::Random& random, Logger& log,

@@ -1,27 +1,30 @@
-// etcd::Store: the MetadataStore of a cluster. Truth is etcd; snapshots are of this node's own view, a SQLite file that
-// follows one watch (meta/sqlite/replica.h). The rules, each with a counter-example in the design review:
+// etcd::Store is the MetadataStore of a cluster. etcd is the source of truth. Snapshots read this node's view, a SQLite
+// copy of the keys that one etcd watch keeps up to date (meta/sqlite/replica.h). docs/design/metadata.md gives the
+// reasons for the following rules.
 //
-//  - head (H2): every commit puts `<prefix>head`. A barrier is one linearizable read of it (a put on etcd older than
-//    3.4.42, 3.5.28, 3.6.9) and passes once the view has applied that version of it. Barriers are shared: what arrives
-//    while one is in flight shares the next; paced by the number of members; at most max_waiting wait (too_many).
-//  - a jump in head's versions, or fewer events than it says, is a lost event: the view is loaded anew before the next
-//    answer. A head behind the view's, or equal with another operation, is a store that went back in time: the view is
-//    discarded and loaded anew, and an alarm stands until the operator clears it (health().alarm), over restarts too:
-//    it is in <view>.alarm before the view is discarded. Whether it went back
-//    and then on, past the view, is looked up at the view's own revision before each watch.
-//  - ends of leases carry no head: leased keys that etcd lacks while the view keeps them are found by looking, and then
-//    the view is loaded anew.
-//  - commits apply at most once: no commit is sent twice by itself; what may have happened is CommitStatus::unknown.
-//    A committed one returns once this node's view shows it (or after view_wait, if the view lags).
-//  - deletes of keys that are absent are left out by a compare, so that `n` in head counts events.
-//  - leases, progress notifications and wall clocks decide nothing.
-//  - at quota_limit of etcd's quota, commits that put more than they delete are out_of_space; removals go on (H15).
+// - Every commit writes `<prefix>head` (H2). A barrier reads `head` linearizably and completes when the view has
+//   applied that version. On etcd older than 3.4.42, 3.5.28 or 3.6.9 the read goes through the Raft log. Barriers that
+//   arrive during a read share the next one, and the rate of reads is limited according to the number of members.
+// - If the version of `head` skips a number, or a revision has fewer events than `head` states, an event was lost. The
+//   view is reloaded before it serves another read.
+// - If etcd's `head` is older than the view's, or has the same version but another operation id, etcd was rolled back.
+//   The view is discarded and reloaded, and health().alarm is set until the operator clears it. The alarm is first
+//   written to <view>.alarm, so it survives restarts. Each new watch also checks `head` at the view's revision, to
+//   detect an etcd that was rolled back and then advanced past the view.
+// - A lease expiry does not write `head`. A periodic check finds leased keys that remain only in the view, and reloads
+//   the view.
+// - A commit is applied at most once. The store never resends a commit that may have been applied, and returns
+//   CommitStatus::unknown instead. A successful commit returns when the view shows it, or after `view_wait`.
+// - A delete of an absent key is replaced by a compare, so that `n` in `head` equals the number of events.
+// - Correctness does not depend on leases, progress notifications or wall clocks.
+// - When etcd reaches `quota_limit` of its quota, commits that create more keys than they delete fail with
+//   ErrorCode::out_of_space. Deletes still succeed (H15).
 //
-// Fail-over: endpoints are tried in turn, a working one is kept. A barrier or commit that cannot reach any ends within
-// its deadline; after one failed, the next ones fail within fast_fail, and after some seconds at once, until a probe in
-// the background has succeeded.
+// Endpoints are tried in turn, and a working one stays in use. A barrier or commit that cannot reach any endpoint fails
+// within its deadline. Later calls fail within `fast_fail`, and after a few seconds immediately, until a background
+// probe succeeds.
 //
-// Thread rule: as MetadataStore. Applying the feed has a thread of its own unless own_thread is false.
+// Thread safety: as for MetadataStore.
 #pragma once
 
 #include <functional>
@@ -44,82 +47,95 @@ inline constexpr double default_quota_limit = 0.8;
 
 struct StoreOptions {
   std::vector<ChannelSettings> endpoints;
-  std::string prefix = "hansa/";  // of every key; the store's root
-  sqlite::DatabaseOptions view;   // path of the view's file; full_sync is false for views
+  std::string prefix = "hansa/";  // Prepended to every key in etcd.
+  sqlite::DatabaseOptions view;   // The view's database file. Views do not need `full_sync`.
+  // Writes the view on a dedicated thread instead of Pool::metadata.
   bool own_thread = true;
   std::uint64_t quota_bytes = 2ULL * 1024 * 1024 * 1024;  // etcd's --quota-backend-bytes
+  // The fraction of `quota_bytes` at which the store counts as full.
   double quota_limit = default_quota_limit;
   io::Duration barrier_deadline = std::chrono::seconds(3);
   io::Duration commit_deadline = std::chrono::milliseconds(3500);
+  // How long a call waits for the probe while etcd is unreachable.
   io::Duration fast_fail = std::chrono::milliseconds(700);
+  // How long a commit waits to appear in the view.
   io::Duration view_wait = std::chrono::seconds(1);
   io::Duration probe_interval = std::chrono::milliseconds(250);
+  // Further barriers fail with ErrorCode::too_many.
   std::size_t max_waiting = 2000;
-  // Members that pass barriers (pacing); called often, any thread.
+  // Returns the number of members, which limits the rate of barrier reads. Called often and from any thread.
   std::function<std::size_t()> members = [] { return std::size_t{1}; };
-  // A copy of another member's view for one that the store's history no longer reaches back to, which `stale` shows:
-  // the path of a file (Store::copy_view), removed by this store. Any error: etcd is read instead; so too without it.
+  // Fetches a copy of a peer's view when this node's view (`stale`) is older than etcd's retained history. Returns the
+  // path of a file written by Store::copy_view(), which the store removes after use. If the function is null or fails,
+  // the view is loaded from etcd.
   std::function<io::Task<Result<std::string>>(std::unique_ptr<sqlite::ReadTransaction> stale)> peer_view = nullptr;
-  std::size_t history = default_history;  // change sets kept for follow(), as far as they take no more than:
+  std::size_t history = default_history;  // Limits of the history kept for follow(), in change sets and in bytes.
   std::size_t history_bytes = default_history_bytes;
 };
 
 struct StoreHealth {
-  bool reachable = false;     // the last barrier or probe succeeded
-  bool passed_once = false;   // this process has passed a barrier
-  io::BootTime last_barrier;  // when the last one that passed had begun (boot-time clock)
-  Revision applied = 0;       // by the view
-  Revision target = 0;        // newest revision known; catch-up is done when they meet
-  bool loading = false;       // the view is being loaded anew
+  bool reachable = false;     // The last barrier or probe succeeded.
+  bool passed_once = false;   // This process has completed a barrier.
+  io::BootTime last_barrier;  // When the last successful barrier began.
+  Revision applied = 0;       // The revision of the view.
+  Revision target = 0;        // The newest known revision. The view has caught up when `applied` equals it.
+  bool loading = false;       // The view is being reloaded.
   std::uint64_t loaded_keys = 0;
-  // Empty: none. "rewound": the store went back in time; "foreign": somebody else writes here; "corrupt": etcd says
-  // that its members' data differs.
+  // The active alarm, or empty. "rewound" means that etcd was rolled back, "foreign" that another program writes under
+  // the prefix, and "corrupt" that etcd reports differences between its members' data.
   std::string alarm;
-  std::string version;          // of the server in use
-  bool barrier_by_log = false;  // reads of an endpoint can be stale
+  std::string version;          // The etcd version of the current endpoint.
+  bool barrier_by_log = false;  // Barriers go through the Raft log because reads can be stale.
   bool out_of_space = false;
-  std::uint64_t barriers = 0;       // requests
-  std::uint64_t barrier_reads = 0;  // engine reads made for them
+  std::uint64_t barriers = 0;       // Calls of barrier().
+  std::uint64_t barrier_reads = 0;  // Reads of `head` made for those calls.
   std::uint64_t commits = 0;
+  // Commits with an unknown outcome.
   std::uint64_t unknown = 0;
+  // Reloads after a lost event or a call of resync().
   std::uint64_t resyncs = 0;
-  std::uint64_t copied_views = 0;  // loads from another member's view
+  std::uint64_t copied_views = 0;  // Loads from a peer's view.
+  // The size of etcd's database in bytes.
   std::uint64_t db_size = 0;
 };
 
-// 128-bit sums of the hashes of (key, mod, value) by first path component ("manifest", "tag", ...), for comparing two
-// views that stand at the same head version (trap T13).
+// Checksums for comparing two views at the same head version (T13). Each is the 128-bit sum of the hashes of (key, mod,
+// value) over the keys with the same first path component, such as "manifest" or "tag".
 struct ViewSums {
+  // 0 if the view changed during the computation.
   std::uint64_t head_version = 0;
   Revision revision = 0;
-  std::string last;                                       // see sqlite::ReplicaSums
-  std::vector<std::pair<std::string, std::string>> sums;  // prefix, hexadecimal; in order
+  std::string last;                                       // See sqlite::ReplicaSums.
+  std::vector<std::pair<std::string, std::string>> sums;  // Pairs of prefix and hexadecimal sum, sorted by prefix.
 };
 
 class Store : public MetadataStore {
  public:
-  // Opens the view's file and starts following on `executor`; does not wait for etcd (see ready()). invalid: options.
-  // `projections` and the ports outlive the store.
+  // Opens the view's file and starts following etcd on `executor`. Does not wait for etcd (see ready()). Fails with
+  // ErrorCode::invalid if the options are unusable. The projections and all reference arguments must outlive the store.
   static Result<std::unique_ptr<Store>> open(io::Disk& disk, io::Clock& clock, io::Random& random, Logger& log,
                                              io::Executor& executor, ChannelFactory channels, StoreOptions options,
                                              std::vector<sqlite::Projection*> projections);
 
-  // Waits until the view has caught up with a barrier for the first time. unsupported: the server's version is too old;
-  // unauthenticated, denied; cancelled. Unreachable servers are waited for.
+  // Waits until the first barrier succeeds, retrying while etcd is unreachable. Fails with ErrorCode::unsupported if
+  // etcd is too old, or with unauthenticated, denied or cancelled.
   virtual io::Task<Result<void>> ready() = 0;
 
+  // Like snapshot(), but also gives access to the tables of the projections.
   virtual Result<std::unique_ptr<sqlite::ReadTransaction>> read() = 0;
-  virtual StoreHealth health() const = 0;                            // any thread, cheap
-  virtual Result<ViewSums> sums(const sqlite::SumRange& range) = 0;  // reads all of the range: on a pool
-  // Writes a copy of the view's file (SQLite backup), for a peer whose view is too old.
+  virtual StoreHealth health() const = 0;  // Cheap, and callable from any thread.
+  // Reads the whole range, so call it on a blocking pool.
+  virtual Result<ViewSums> sums(const sqlite::SumRange& range) = 0;
+  // Writes a copy of the view to `path` with SQLite's backup API, for a peer whose view is too old.
   virtual Result<void> copy_view(const std::string& path) = 0;
-  // Loads the view anew from etcd (divergence found).
-  virtual void resync(std::string_view why) = 0;
-  // Any error: it stands.
+  // Discards the view and reloads it from etcd. Called when the view is found to have diverged.
+  virtual void resync(std::string_view reason) = 0;
+  // Clears the alarm. The alarm stays active if this fails.
   virtual io::Task<Result<void>> clear_alarm() = 0;
-  // Where etcd is now; the same ones again cost nothing. None: the old ones stay.
+  // Replaces the list of endpoints. An unchanged list costs nothing, and an empty or invalid list is logged and
+  // ignored.
   virtual void set_endpoints(std::vector<ChannelSettings> endpoints) = 0;
-  // Ends following; later calls are unavailable. Await before destruction.
+  // Stops following etcd. Later calls fail with ErrorCode::unavailable. Must be awaited before destruction.
   virtual io::Task<void> close() = 0;
 };
 

@@ -1,5 +1,5 @@
-// etcd::Store on real servers and on the simulator's model of one: the contract suite of MetadataStore, and what its
-// barriers cost etcd.
+// Runs the MetadataStore contract suite on etcd::Store, against real servers and against the simulator's model. Also
+// measures the load that barriers put on etcd.
 #include "meta/testing/store_contract.h"
 
 #include <atomic>
@@ -31,9 +31,9 @@ class EtcdFixture final : public sqlite::testing::Fixture {
     options.endpoints = {settings()};
     options.view.path = harness_.directory() + "/view.db";
     options.view.full_sync = false;
-    store_ =
-        Store::open(harness_.disk(), harness_.clock(), harness_.random(), log_, harness_.executor(), runtime_.channels(), options, {})
-            .value();
+    store_ = Store::open(harness_.disk(), harness_.clock(), harness_.random(), log_, harness_.executor(),
+                         runtime_.channels(), options, {})
+                 .value();
     HANSA_ASSERT(run(store_->ready()), "the store gets ready");
   }
   ~EtcdFixture() override {
@@ -43,7 +43,7 @@ class EtcdFixture final : public sqlite::testing::Fixture {
   Store& store() override { return *store_; }
   const EtcdServer& server() const { return server_; }
   void run_all(std::vector<io::Task<void>> tasks) override { harness_.run(together(std::move(tasks))); }
-  // A barrier brings the view up to date; the keys of the suite's ended lease go when etcd has been told.
+  // Commits until the view is up to date and etcd has deleted the keys of the lease that the suite released.
   void settle() override {
     constexpr int tries = 500;
     for (int i = 0; i < tries; ++i) {
@@ -69,7 +69,7 @@ class EtcdFixture final : public sqlite::testing::Fixture {
   std::unique_ptr<Store> store_;
 };
 
-// On the model that the simulator has of it, so that the model cannot lie.
+// Runs the suite on the simulator's model of etcd, to check that the model behaves like the real server.
 class ModelFixture final : public sqlite::testing::WorldFixture {
  public:
   explicit ModelFixture(std::string version) : WorldFixture(23) {
@@ -103,7 +103,7 @@ io::Task<void> pass(MetadataStore* store, int* passed) {
   if (barrier) ++*passed;
 }
 
-// Calls of a method that this etcd has answered, by its own count.
+// Returns the number of successful calls of `method`, according to etcd's metrics.
 std::uint64_t handled(const EtcdServer& server, const std::string& method) {
   const std::string file = server.directory() + "/metrics";
   run({"curl", "-s", "-o", file, server.endpoint() + "/metrics"});
@@ -116,7 +116,7 @@ std::uint64_t handled(const EtcdServer& server, const std::string& method) {
   return 0;
 }
 
-TEST(EtcdBarrier, AThousandAtOnceShareAFewReadsByEtcdsOwnCount) {
+TEST(EtcdBarrier, ThousandConcurrentBarriersShareAFewReads) {
   if (current_etcd().empty()) GTEST_SKIP() << "no current etcd here; see ./dev clients";
   EtcdFixture fixture(current_etcd());
   ASSERT_FALSE(fixture.store().health().barrier_by_log);
@@ -128,7 +128,8 @@ TEST(EtcdBarrier, AThousandAtOnceShareAFewReadsByEtcdsOwnCount) {
   EXPECT_EQ(passed, 1000);
   const std::uint64_t reads = handled(fixture.server(), "Range") - before;
   EXPECT_GE(reads, 1U);
-  EXPECT_LE(reads, 4U) << "one in flight and one for all that came meanwhile, and perhaps a probe";
+  EXPECT_LE(reads, 4U)
+      << "expected one read in progress, one for the barriers that arrived meanwhile, and perhaps a probe";
 }
 
 io::Task<void> put_many(MetadataStore* store, std::atomic<bool>* done) {
@@ -142,7 +143,7 @@ io::Task<void> put_many(MetadataStore* store, std::atomic<bool>* done) {
   *done = true;
 }
 
-// A node that starts while others write: the view is ahead of what the feed has told, for a moment.
+// When a node starts while others write, its view is briefly ahead of the feed.
 TEST(EtcdFollow, MayBeginAtTheRevisionOfAnySnapshotWhileOthersWrite) {
   EtcdFixture fixture(debian_etcd());
   std::atomic<bool> done = false;
@@ -178,7 +179,7 @@ std::unique_ptr<Fixture> model() {
 std::unique_ptr<Fixture> old_model() {
   return std::make_unique<etcd::testing::ModelFixture>("3.4.23");
 }
-// A fixture starts with its test, so what is missing is left out here.
+// A fixture is created only when its test starts, so servers that are not installed are skipped here.
 std::vector<Kind> kinds() {
   std::vector<Kind> out = {{"ModelOfEtcd", model}, {"ModelOfAnOldEtcd", old_model}};
   if (!etcd::testing::debian_etcd().empty()) out.push_back({"EtcdOfDebian", debian});

@@ -1,6 +1,5 @@
-// The implementation of etcd::Store; private to this room. store.cc: commits and what callers see; fence.cc: barriers;
-// probe.cc: whether etcd answers; follower.cc: the feed and loading anew; ends.cc: lost ends of leases; lease.cc:
-// leases.
+// The implementation of etcd::Store. Private to this module. The methods are defined in store.cc (commits and the
+// public interface) and in the files named in the class below.
 #pragma once
 
 #include <atomic>
@@ -9,6 +8,7 @@
 #include <optional>
 #include <thread>
 
+#include "base/mutex.h"
 #include "io/log_rate_limiter.h"
 #include "io/scope.h"
 #include "io/wait.h"
@@ -18,26 +18,29 @@
 #include "meta/etcd/store.h"
 #include "meta/feed.h"
 #include "meta/sqlite/replica.h"
-#include "base/mutex.h"
 
 namespace hansa::meta::etcd {
 
-Error view_loading();
+// Returns the error for reads while the view is being loaded.
+Error view_loading_error();
 
-// Where the view stands, and who waits for it to get somewhere. Thread-safe; completions never run inside.
-class ViewGauge {
+// Tracks the position of the view and lets tasks wait for it to advance.
+//
+// Thread safety: all methods are thread-safe. Waiters never resume inside a call.
+class ViewProgress {
  public:
   struct State {
     Revision revision = 0;
     HeadPosition head;
     bool loading = true;
-    std::uint64_t loads = 0;  // how often a whole view has begun to load anew; counted by set()
+    std::uint64_t loads = 0;  // The number of reloads started. Maintained by set().
   };
   State state() const;
-  void set(State state);  // wakes who has what it waits for
+  void set(State state);  // Wakes the waiters whose target has been reached.
+  // Fails all current waiters.
   void fail(const Error& error);
 
-  // True once the view has applied this version of head (or revision); an error when the view is given up.
+  // Wait until the view has applied the given version of `head` or the given revision, and return the view's revision.
   io::Task<Result<Revision>> wait_version(std::uint64_t version);
   io::Task<Result<Revision>> wait_revision(Revision revision);
 
@@ -45,12 +48,13 @@ class ViewGauge {
   using Done = io::Completion<Result<Revision>>;
   io::Task<Result<Revision>> wait(std::multimap<std::uint64_t, Done>* queue, std::uint64_t target, bool version);
   mutable Mutex mutex_;
-  State state_;
-  std::multimap<std::uint64_t, Done> versions_;
-  std::multimap<std::uint64_t, Done> revisions_;
+  State state_ HANSA_GUARDED_BY(mutex_);
+  std::multimap<std::uint64_t, Done> versions_ HANSA_GUARDED_BY(mutex_);
+  std::multimap<std::uint64_t, Done> revisions_ HANSA_GUARDED_BY(mutex_);
 };
 
-// One thread that runs what it is given, in order: the feed's own (T10).
+// Runs writes to the view in order on a dedicated thread, so that other work cannot delay them (T10). If `own` is
+// false, it uses Pool::metadata instead.
 class FeedThread {
  public:
   explicit FeedThread(bool own);
@@ -72,8 +76,8 @@ class FeedThread {
   const bool own_;
   Mutex mutex_;
   ConditionVariable wake_;
-  std::deque<io::Work> queue_;
-  bool closing_ = false;
+  std::deque<io::Work> queue_ HANSA_GUARDED_BY(mutex_);
+  bool closing_ HANSA_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 
@@ -85,7 +89,7 @@ class EtcdStore final : public Store {
   Result<void> start();
 
   Result<std::unique_ptr<Snapshot>> snapshot() override;
-  io::Task<Result<Fence>> barrier() override;
+  io::Task<Result<BarrierResult>> barrier() override;
   io::Task<Result<CommitOutcome>> commit(Commit commit) override;
   Result<std::unique_ptr<Subscription>> follow(Revision from, std::function<void(const ChangeSet&)> listener) override;
   io::Task<Result<std::unique_ptr<Lease>>> lease(io::Duration ttl) override;
@@ -102,74 +106,76 @@ class EtcdStore final : public Store {
 
  private:
   friend class EtcdLease;
-  struct Round {  // those who share one read of head
+  struct Round {  // The barriers that share one read of `head`.
     BarrierQueue::Ticket first = 0;
     BarrierQueue::Ticket last = 0;
   };
   struct HeadRead {
     std::uint64_t version = 0;
     std::string operation;
-    Revision revision = 0;  // of the store
+    Revision revision = 0;  // etcd's revision at the time of the read.
   };
 
   std::string key(std::string_view name) const { return options_.prefix + std::string(name); }
   template <class Change>
-  void note(Change change) {  // changes health_ under its lock
+  void update_health(Change change) {  // Calls `change(health_)` with the lock held.
     const MutexLock guard(health_mutex_);
     change(health_);
   }
   void set_reachable(bool reachable);
-  void suspect();  // something went unanswered: the probe looks now
-  // Ok while etcd answers, an error when it cannot be used; nothing when only the probe can tell.
-  std::optional<Result<void>> admitted() const;
-  // The same, but waits for the probe, at most fast_fail.
-  io::Task<Result<void>> admit();
+  void wake_probe();  // Starts the next probe early, after a request got no response.
+  // Returns success if etcd is reachable, an error if requests should fail immediately, and nullopt if the caller
+  // should wait for the probe.
+  std::optional<Result<void>> known_availability() const;
+  // Like known_availability(), but waits up to `fast_fail` for the probe.
+  io::Task<Result<void>> wait_until_available();
 
   // alarm.cc
-  void raise(std::string_view alarm, std::string_view what);
+  void raise_alarm(std::string_view alarm, std::string_view what);
   std::string alarm_file() const;
-  Result<void> sync_alarm();
-  Result<void> recall_alarm();          // of the process before
-  io::Task<Result<void>> keep_alarm();  // durable on return, where one stands
+  Result<void> sync_alarm_directory();
+  Result<void> load_alarm();               // Restores the alarm of the previous run.
+  io::Task<Result<void>> persist_alarm();  // Makes the active alarm durable, if there is one.
 
   // probe.cc
   struct ProbeAll {
     std::shared_ptr<Channel> found;
-    StatusReply status;  // of `found`
+    StatusReply status;  // The status of `found`.
     std::optional<Error> last;
   };
   io::Task<void> probe_loop();
   io::Task<Result<void>> probe();
   io::Task<void> probe_into(std::shared_ptr<Channel> channel, ProbeAll* all, io::TaskScope* scope);
   io::Task<Result<StatusReply>> probe_at(std::shared_ptr<Channel> channel);
-  void learn(const StatusReply& status);   // of the endpoint in use
-  io::Task<Result<void>> rest(bool well);  // between two probes
+  void record_status(const StatusReply& status);  // Records the status of the current endpoint.
+  io::Task<Result<void>> wait_for_next_probe(bool healthy);
 
-  // fence.cc
+  // barrier.cc
   io::Task<void> barrier_loop();
-  io::Task<BarrierQueue::Ticket> barrier_round(Round round);  // the newest when its answer came
-  void passed(const Round& round, io::BootTime began, Revision revision);
-  io::Task<void> pass(HeadRead head, Round round, io::BootTime began);
+  // Returns the newest ticket at the time when etcd responded.
+  io::Task<BarrierQueue::Ticket> barrier_round(Round round);
+  void complete_round(const Round& round, io::BootTime began, Revision revision);
+  io::Task<void> wait_for_view(HeadRead head, Round round, io::BootTime began);
   io::Duration gap_between_rounds() const;
-  io::Task<void> wait_for_return(BarrierQueue::Ticket newest, std::size_t answered);
+  io::Task<void> linger(BarrierQueue::Ticket newest, std::size_t answered);
   io::Task<void> expire_loop();
-  io::Task<Result<void>> wait_for_waiters(BarrierQueue::Ticket after);  // or cancelled
+  io::Task<Result<void>> wait_for_waiters(BarrierQueue::Ticket after);  // Fails only if cancelled.
   io::Task<Result<HeadRead>> read_head();
   io::Task<Result<HeadRead>> read_head_at(Channel& channel, io::Duration deadline);
-  TxnRequest head_through_the_log() const;
-  void look_back(const ViewGauge::State& before, const HeadRead& head);
-  void give_up_view();  // the store went back in time
+  TxnRequest head_read_via_log() const;
+  void check_for_rollback(const ViewProgress::State& before, const HeadRead& head);
+  void handle_rollback();  // Discards the view and raises the alarm after etcd was rolled back.
 
   // follower.cc
   io::Task<void> follow_loop();
   io::Task<Result<void>> follow_once();
-  io::Task<Result<void>> confirm_past(sqlite::ReplicaPosition position);
+  io::Task<Result<void>> verify_history(sqlite::ReplicaPosition position);
   io::Task<Result<HeadPosition>> head_at(Revision revision);
   Result<Revision> replica_mod(std::string_view name);
-  void miss_event(Revision revision);
+  void handle_lost_event(Revision revision);
   io::Task<Result<void>> watch_events(sqlite::ReplicaPosition position);
   void remember_head(const HeadPosition& head);
-  bool knows(const HeadRead& head) const;
+  bool matches_history(const HeadRead& head) const;
   io::Task<Result<void>> apply(std::vector<ChangeSet> sets);
   io::Task<Result<void>> load();
   struct Loaded {
@@ -179,15 +185,16 @@ class EtcdStore final : public Store {
   io::Task<Result<Loaded>> load_from_etcd();
   io::Task<Result<Loaded>> load_from_peer();
   Result<Loaded> load_copy(const std::string& path);
-  void interrupt();                        // the watch under way; the executor's thread only
-  void interrupt_older(io::Duration age);  // a watch that began so long ago
+  void interrupt();                        // Cancels the current watch. Call only on the executor.
+  void interrupt_older(io::Duration age);  // Cancels the current watch if it is at least `age` old.
   void publish_position();
   Revision mod_in_view(const std::string& key);
 
-  // ends.cc
-  io::Task<void> ends_loop();
-  io::Task<Result<std::map<std::string, Revision>>> ended_in_view();
+  // lease_expiry.cc
+  io::Task<void> lease_expiry_loop();
+  io::Task<Result<std::map<std::string, Revision>>> find_expired_keys();
 
+  // store.cc and lease.cc
   io::Task<Result<CommitOutcome>> send(TxnRequest request);
   void end_lease(LeaseId lease);
 
@@ -199,43 +206,44 @@ class EtcdStore final : public Store {
   StoreOptions options_;
   std::unique_ptr<sqlite::Replica> replica_;
   Endpoints endpoints_;
-  ViewGauge gauge_;
+  ViewProgress progress_;
   std::shared_ptr<Feed> feed_;
   FeedThread feed_thread_;
 
   mutable Mutex health_mutex_;
-  StoreHealth health_;
-  std::string kept_alarm_;                  // as the disk has it; under health_mutex_
-  std::uint64_t raised_ = 0;                // alarms so far; under health_mutex_
-  std::optional<io::BootTime> lost_since_;  // etcd; under health_mutex_
-  io::LogRateLimiter unwritten_;                   // the executor's thread only
-  std::vector<io::Completion<Result<bool>>> wait_reachable_;
-  std::optional<io::Completion<Result<bool>>> probe_rests_;
-  std::optional<Error> refusal_;  // why this etcd cannot be used at all: its version, the credentials
+  StoreHealth health_ HANSA_GUARDED_BY(health_mutex_);
+  std::string persisted_alarm_ HANSA_GUARDED_BY(health_mutex_);
+  std::uint64_t alarms_raised_ HANSA_GUARDED_BY(health_mutex_) = 0;
+  std::optional<io::BootTime> unreachable_since_ HANSA_GUARDED_BY(health_mutex_);
+  std::vector<io::Completion<Result<bool>>> wait_reachable_ HANSA_GUARDED_BY(health_mutex_);
+  std::optional<io::Completion<Result<bool>>> probe_wakeup_ HANSA_GUARDED_BY(health_mutex_);
+  // Set if etcd cannot be used at all, because it is too old or rejects the credentials.
+  std::optional<Error> refusal_ HANSA_GUARDED_BY(health_mutex_);
+  io::LogRateLimiter write_error_log_;  // Used only on the executor.
 
   BarrierQueue waiting_;
-  std::uint64_t answered_rounds_ = 0;       // the executor's thread only
-  std::atomic<std::size_t> admitting_ = 0;  // barriers that wait for the probe
-  bool expiring_ = false;                   // the executor's thread only
+  std::uint64_t answered_rounds_ = 0;            // Used only on the executor.
+  std::atomic<std::size_t> awaiting_probe_ = 0;  // The number of barriers that wait for the probe.
+  bool expiring_ = false;                        // expire_loop() is running. Used only on the executor.
   std::atomic<bool> by_log_ = true;
-  bool told_version_ = false;
+  bool warned_about_version_ = false;
   std::atomic<std::uint64_t> cluster_ = 0;
 
   std::atomic<bool> must_load_ = false;
   std::atomic<bool> must_discard_ = false;
-  std::atomic<std::uint64_t> resyncs_asked_ = 0;  // one that is asked for during a load needs another
-  bool ask_peers_ = false;                        // the next load is of a view that is only too old
-  bool asked_peers_ = false;                      // since the feed last ran
-  io::TaskContext* following_ = nullptr;          // of the watch under way; the executor's thread only
+  std::atomic<std::uint64_t> resyncs_asked_ = 0;  // A resync requested during a load needs another load.
+  bool ask_peers_ = false;                        // The view is merely too old, so the next load may use a peer's copy.
+  bool asked_peers_ = false;                      // Peers have been asked since the last watch reply.
+  io::TaskContext* following_ = nullptr;          // The context of the current watch. Used only on the executor.
   io::BootTime following_since_;
   std::shared_ptr<Channel> watch_channel_;
-  std::shared_ptr<Channel> watched_;  // what was in use for all else when the watch was opened
-  HeadPosition fed_;                  // head of what was handed to the view
-  std::deque<HeadPosition> heads_;    // of the view, the newest last; the executor's thread only
-  bool discarded_ = false;            // a view was given up, and listeners have not heard of it
+  std::shared_ptr<Channel> watched_;  // The endpoint that was current when the watch was opened.
+  HeadPosition applied_head_;         // The last head passed to the view.
+  std::deque<HeadPosition> heads_;    // Recent heads of the view, oldest first. Used only on the executor.
+  bool discarded_ = false;            // The view was discarded, and listeners have not been notified yet.
 
   std::atomic<bool> closed_ = false;
-  std::atomic<int> revoking_ = 0;  // leases
+  std::atomic<int> revoking_ = 0;  // The number of lease revocations in progress.
   io::TaskScope scope_;
 };
 

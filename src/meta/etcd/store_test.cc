@@ -1,4 +1,4 @@
-// etcd::Store against an etcd that misbehaves, in a simulated world.
+// Tests etcd::Store against a simulated etcd with injected faults.
 #include "meta/etcd/testing/store_fixture.h"
 
 namespace hansa::meta::etcd::testing {
@@ -14,11 +14,11 @@ TEST_F(EtcdStoreTest, AServerThatIsTooOldEndsReadyWithAClearError) {
   EXPECT_EQ(ready.error().code, ErrorCode::unsupported);
 }
 
-TEST_F(EtcdStoreTest, TheNewestEventLostIsFetchedAgainThoughNothingFollowsIt) {
+TEST_F(EtcdStoreTest, LostNewestEventIsFetchedAgain) {
   start();
   committed("a", "1");
   etcd_.lose(etcd_.state().revision + 1);
-  EXPECT_EQ(put("a", "2")->status, CommitStatus::committed) << "the view lags, the commit stands";
+  EXPECT_EQ(put("a", "2")->status, CommitStatus::committed) << "the commit succeeds although the view lags";
   pass();
   EXPECT_EQ(get("a"), "2");
 }
@@ -30,12 +30,12 @@ TEST_F(EtcdStoreTest, AnEventLostInBetweenIsNoticedAtTheNextHead) {
   (void)put("a", "2");
   (void)put("b", "3");
   pass();
-  expect_truth();
+  expect_view_matches_etcd();
   EXPECT_EQ(store_->health().resyncs, 1U);
 }
 
-// A revision without head, of a lease's end, moves the view past the one that was lost.
-TEST_F(EtcdStoreTest, AnEventLostBeforeTheEndOfALeaseIsNoStoreThatWentBack) {
+// The lease expiry does not write `head`, but it moves the view past the lost revision.
+TEST_F(EtcdStoreTest, EventLostBeforeLeaseExpiryIsNotMistakenForRollback) {
   start();
   auto lease = run(store_->lease(3s)).value();
   (void)run(
@@ -47,29 +47,29 @@ TEST_F(EtcdStoreTest, AnEventLostBeforeTheEndOfALeaseIsNoStoreThatWentBack) {
   etcd_.break_watches();
   world_.run_for(5s);
   pass();
-  expect_truth();
+  expect_view_matches_etcd();
   EXPECT_EQ(get("a"), "lost");
   EXPECT_EQ(store_->health().alarm, "");
   EXPECT_EQ(store_->health().resyncs, 1U);
 }
 
-TEST_F(EtcdStoreTest, TheLostEndOfALeaseIsFoundByLooking) {
+TEST_F(EtcdStoreTest, LostLeaseExpiryIsFoundByPeriodicCheck) {
   start();
   auto lease = run(store_->lease(3s)).value();
   (void)run(
       store_->commit({.operation = "op", .compares = {}, .puts = {{"alive/x", "1", lease->id()}}, .deletes = {}}));
-  etcd_.set_warts({.lost_end = 1000});
+  etcd_.set_faults({.lost_lease_expiry = 1000});
   lease.reset();
   world_.run_for(1s);
-  EXPECT_EQ(get("alive/x"), "1") << "nothing tells the view";
+  EXPECT_EQ(get("alive/x"), "1") << "the view has received no event";
   world_.run_for(10s);
   pass();
-  expect_truth();
+  expect_view_matches_etcd();
   EXPECT_EQ(store_->health().resyncs, 1U);
   EXPECT_EQ(store_->health().alarm, "");
 }
 
-TEST_F(EtcdStoreTest, LeasedKeysThatLiveAreNoReasonToLoadAnything) {
+TEST_F(EtcdStoreTest, LiveLeasedKeysCauseNoReload) {
   start();
   auto lease = run(store_->lease(3s)).value();
   for (int i = 0; i < 30; ++i) {
@@ -80,7 +80,7 @@ TEST_F(EtcdStoreTest, LeasedKeysThatLiveAreNoReasonToLoadAnything) {
   EXPECT_EQ(store_->health().resyncs, 0U);
 }
 
-TEST_F(EtcdStoreTest, AViewWhoseHistoryWasCompactedWhileItWasAwayIsLoadedAnew) {
+TEST_F(EtcdStoreTest, ViewIsReloadedIfHistoryWasCompactedWhileStopped) {
   start();
   committed("a", "1");
   stop();
@@ -92,18 +92,18 @@ TEST_F(EtcdStoreTest, AViewWhoseHistoryWasCompactedWhileItWasAwayIsLoadedAnew) {
   ASSERT_TRUE(run(other->txn(std::move(request), 1s))->succeeded);
   etcd_.compact(etcd_.state().revision);
   start();
-  expect_truth();
-  EXPECT_EQ(store_->health().alarm, "") << "compaction is nothing to alarm about";
+  expect_view_matches_etcd();
+  EXPECT_EQ(store_->health().alarm, "") << "compaction must not raise an alarm";
 }
 
-TEST_F(EtcdStoreTest, EventsThatTravelBackInTimeChangeNothing) {
+TEST_F(EtcdStoreTest, RedeliveredEventsAreIgnored) {
   start();
   committed("a", "1");
   committed("a", "2");
   etcd_.repeat_all();
   committed("b", "3");
   pass();
-  expect_truth();
+  expect_view_matches_etcd();
   EXPECT_EQ(store_->health().resyncs, 0U);
 }
 
@@ -121,16 +121,16 @@ TEST_F(EtcdStoreTest, CommitsThatMayHaveHappenedAreUnknownAndNeverSentTwice) {
 
 TEST_F(EtcdStoreTest, AnotherEndpointServesWhenOneIsCutOff) {
   start();
-  etcd_.set_away({"one"});
+  etcd_.set_down_endpoints({"one"});
   committed("a", "1");
   pass();
-  etcd_.set_away({"two"});
+  etcd_.set_down_endpoints({"two"});
   committed("a", "2");
   pass();
   EXPECT_EQ(get("a"), "2");
 }
 
-TEST_F(EtcdStoreTest, AnOutageFailsWithinItsTimesAndEndsSoonAfterEtcdIsBack) {
+TEST_F(EtcdStoreTest, OutageFailsFastAndRecoversQuickly) {
   start();
   etcd_.set_available(false);
   auto before = world_.now();
@@ -143,7 +143,7 @@ TEST_F(EtcdStoreTest, AnOutageFailsWithinItsTimesAndEndsSoonAfterEtcdIsBack) {
   world_.run_for(10s);
   before = world_.now();
   EXPECT_EQ(run(store_->barrier()).error().code, ErrorCode::unavailable);
-  EXPECT_LE(world_.now() - before, 10ms) << "every pull of a long outage would wait";
+  EXPECT_LE(world_.now() - before, 10ms) << "pulls must not wait during a long outage";
   etcd_.set_available(true);
   before = world_.now();
   pass();
@@ -154,12 +154,12 @@ TEST_F(EtcdStoreTest, AnOutageFailsWithinItsTimesAndEndsSoonAfterEtcdIsBack) {
 TEST_F(EtcdStoreTest, AHundredBarriersAtOnceMakeFewReads) {
   start();
   const auto reads = etcd_.head_reads();
-  std::map<std::uint64_t, int> passed;  // by the number of their round
+  std::map<std::uint64_t, int> passed;  // The number of barriers in each round.
   {
     io::TaskScope scope(executor_);
     auto one = [](MetadataStore* store, std::map<std::uint64_t, int>* rounds) -> io::Task<void> {
-      const auto fence = co_await store->barrier();
-      if (fence) ++(*rounds)[fence->round];
+      const auto barrier = co_await store->barrier();
+      if (barrier) ++(*rounds)[barrier->round];
     };
     for (int i = 0; i < 100; ++i) scope.spawn("barrier", one(store_.get(), &passed));
     ASSERT_TRUE(world_.run_until([&] { return scope.running() == 0; }));
@@ -169,18 +169,18 @@ TEST_F(EtcdStoreTest, AHundredBarriersAtOnceMakeFewReads) {
   int together = 0;
   for (const auto& [round, count] : passed) together += count;
   EXPECT_EQ(together, 100);
-  EXPECT_LE(passed.size(), used) << "who is answered by one read may share what is read then";
+  EXPECT_LE(passed.size(), used) << "barriers that share a read must share a round";
   EXPECT_FALSE(passed.contains(0));
   const auto later = run(store_->barrier());
   ASSERT_TRUE(later);
-  EXPECT_FALSE(passed.contains(later->round)) << "who came later shares nothing with them";
+  EXPECT_FALSE(passed.contains(later->round)) << "a later barrier must get a new round";
 }
 
-TEST_F(EtcdStoreTest, WhoAsksAgainAtOnceIsServedTogetherWithAllOthersThoughReadsAreSlow) {
+TEST_F(EtcdStoreTest, RepeatedCallersShareOneRoundDespiteSlowReads) {
   constexpr int readers = 50;
   constexpr int times = 40;
   start();
-  etcd_.set_warts({.least_delay = 3ms, .most_delay = 4ms});
+  etcd_.set_faults({.min_delay = 3ms, .max_delay = 4ms});
   const auto reads = etcd_.head_reads();
   {
     io::TaskScope scope(executor_);
@@ -192,14 +192,14 @@ TEST_F(EtcdStoreTest, WhoAsksAgainAtOnceIsServedTogetherWithAllOthersThoughReads
         slept = co_await io::sleep_for(100us);
       }
     };
-    // They begin while reads are under way.
+    // The readers start while reads are in progress.
     for (int i = 0; i < readers; ++i) scope.spawn("reader", reader(store_.get(), i * 300us));
     ASSERT_TRUE(world_.run_until([&] { return scope.running() == 0; }));
   }
   EXPECT_LE(etcd_.head_reads() - reads, times + times / 4);
 }
 
-TEST_F(EtcdStoreTest, NoMoreBarriersWaitThanMayAlsoWhileEtcdIsAway) {
+TEST_F(EtcdStoreTest, WaitingBarriersAreLimitedDuringOutage) {
   start();
   etcd_.set_available(false);
   EXPECT_FALSE(run(store_->barrier()));
@@ -219,8 +219,8 @@ TEST_F(EtcdStoreTest, NoMoreBarriersWaitThanMayAlsoWhileEtcdIsAway) {
   EXPECT_LE(world_.now() - before, 1s);
 }
 
-// A put each would fill the quota of a busy cluster within hours.
-TEST_F(EtcdStoreTest, WhereReadsCanBeStaleTheBarrierGoesThroughTheLogAndChangesNothing) {
+// One put per barrier would exhaust the quota of a busy cluster within hours.
+TEST_F(EtcdStoreTest, BarrierUsesRaftLogWithoutWritingIfReadsCanBeStale) {
   etcd_.version = "3.4.23";
   start();
   committed("a", "1");
@@ -232,18 +232,18 @@ TEST_F(EtcdStoreTest, WhereReadsCanBeStaleTheBarrierGoesThroughTheLogAndChangesN
   EXPECT_EQ(etcd_.state().revision, before);
   etcd_.no_space = true;
   pass();
-  expect_truth();
+  expect_view_matches_etcd();
   EXPECT_EQ(store_->health().resyncs, 0U);
 }
 
-// The read after a fail-over went by what the endpoint before had said of its version.
+// Regression test: the first read after a failover relied on the version of the previous endpoint.
 TEST_F(EtcdStoreTest, AMemberOfAnOlderVersionIsNotTrustedAfterAFailOver) {
   etcd_.versions["two"] = "3.5.16";
   start();
   committed("a", "1");
   pass();
   const auto reads = etcd_.head_reads();
-  etcd_.set_away({"one"});
+  etcd_.set_down_endpoints({"one"});
   pass();
   EXPECT_EQ(etcd_.head_reads(), reads);
   world_.run_for(10s);
@@ -251,7 +251,7 @@ TEST_F(EtcdStoreTest, AMemberOfAnOlderVersionIsNotTrustedAfterAFailOver) {
   etcd_.heal();
 }
 
-TEST_F(EtcdStoreTest, NearTheQuotaWhatGrowsIsRefusedAndRemovalsGoOn) {
+TEST_F(EtcdStoreTest, NearQuotaNewKeysAreRejectedButDeletesSucceed) {
   start();
   committed("a", "1");
   etcd_.db_size = 2ULL * 1024 * 1024 * 1024;
@@ -263,7 +263,7 @@ TEST_F(EtcdStoreTest, NearTheQuotaWhatGrowsIsRefusedAndRemovalsGoOn) {
   etcd_.db_size = 0;
   world_.run_for(10s);
   etcd_.no_space = true;
-  EXPECT_EQ(put("b", "1").error().code, ErrorCode::out_of_space) << "etcd's own word";
+  EXPECT_EQ(put("b", "1").error().code, ErrorCode::out_of_space) << "etcd itself reports that it is full";
 }
 
 TEST_F(EtcdStoreTest, ALeaseOutlivesAnEndpointThatFallsSilent) {
@@ -288,11 +288,11 @@ TEST_F(EtcdStoreTest, ALeaseWithoutAnAnswerForItsTtlIsNotAlive) {
   EXPECT_FALSE(lease->alive());
 }
 
-// What is drawn may happen in any order.
+// Applies random faults in random order. The parameter is the seed.
 class EtcdStoreSeeds : public EtcdStoreTest, public ::testing::WithParamInterface<std::uint64_t> {};
 INSTANTIATE_TEST_SUITE_P(Drawn, EtcdStoreSeeds, ::testing::Range<std::uint64_t>(1, 41));
 
-TEST_P(EtcdStoreSeeds, WhateverHappensTheViewShowsTheTruthAfterABarrier) {
+TEST_P(EtcdStoreSeeds, ViewMatchesEtcdAfterBarrierUnderRandomFaults) {
   sim::SimRandom draw(GetParam());
   if (draw.one_in(3)) etcd_.version = "3.4.23";
   constexpr int rounds = 400;
@@ -305,7 +305,7 @@ TEST_P(EtcdStoreSeeds, WhateverHappensTheViewShowsTheTruthAfterABarrier) {
       case 1: etcd_.break_watches(); break;
       case 2: etcd_.next_txn(draw.one_in(2) ? TxnFate::unknown_applied : TxnFate::unknown_lost); break;
       case 3: etcd_.compact(etcd_.state().revision); break;
-      case 4: etcd_.set_away({draw.one_in(2) ? "one" : "two"}); break;
+      case 4: etcd_.set_down_endpoints({draw.one_in(2) ? "one" : "two"}); break;
       case 5: etcd_.put_foreign("elsewhere/x", "x"); break;
       case 6:
         if (draw.one_in(5)) {
@@ -320,18 +320,18 @@ TEST_P(EtcdStoreSeeds, WhateverHappensTheViewShowsTheTruthAfterABarrier) {
     }
     if (!draw.one_in(8)) continue;
     pass();
-    expect_truth();
+    expect_view_matches_etcd();
   }
   EXPECT_EQ(store_->health().alarm, "");
 }
 
-// All warts at once, a drawn share of each. A commit that was acknowledged is in the truth, and what the view shows
-// after a barrier is no older than what was acknowledged before.
-TEST_P(EtcdStoreSeeds, WithWartsOfEveryKindNothingAcknowledgedIsMissingAfterABarrier) {
+// Enables all kinds of faults at random rates. After a barrier, the view must contain every commit that was
+// acknowledged before it.
+TEST_P(EtcdStoreSeeds, AcknowledgedCommitsAreVisibleAfterBarrierUnderAllFaults) {
   sim::SimRandom draw(GetParam() + 1000);
   if (draw.one_in(3)) etcd_.version = "3.4.23";
   start();
-  etcd_.set_warts(sim::draw_warts(draw));
+  etcd_.set_faults(sim::draw_etcd_faults(draw));
   std::map<std::string, Revision> acknowledged;
   for (int i = 0; i < 150; ++i) {
     const std::string key = "k/" + std::to_string(draw.below(6));
@@ -339,17 +339,17 @@ TEST_P(EtcdStoreSeeds, WithWartsOfEveryKindNothingAcknowledgedIsMissingAfterABar
     if (outcome && outcome->status == CommitStatus::committed) acknowledged[key] = outcome->revision;
     if (!draw.one_in(4) || !run(store_->barrier())) continue;
     const auto view = store_->snapshot();
-    if (!view) continue;  // loaded anew at this moment
+    if (!view) continue;  // The view is being reloaded.
     for (const auto& [name, revision] : acknowledged) {
       const auto record = (*view)->get(name).value();
       EXPECT_TRUE(record && record->mod >= revision) << name;
     }
   }
-  etcd_.set_warts({});
+  etcd_.set_faults({});
   etcd_.heal();
   world_.run_for(10s);
   pass();
-  expect_truth();
+  expect_view_matches_etcd();
   EXPECT_EQ(store_->health().alarm, "");
 }
 

@@ -1,4 +1,5 @@
-// The contract suite of MetadataStore on SQLite, on a real disk and a simulated one, and on the simulated store.
+// Runs the MetadataStore contract suite on SQLite with a real and a simulated disk, and on the simulator's in-memory
+// store.
 #include "meta/testing/store_contract.h"
 
 namespace hansa::meta::sqlite::testing {

@@ -10,15 +10,15 @@
 
 namespace hansa::meta::sqlite {
 
-Error sqlite_error(sqlite3* connection, int code, std::string_view doing) {
+Error sqlite_error(sqlite3* connection, int code, std::string_view context) {
   const int extended = connection != nullptr ? sqlite3_extended_errcode(connection) : code;
-  std::string message(doing);
+  std::string message(context);
   message += ": ";
   message += connection != nullptr ? sqlite3_errmsg(connection) : sqlite3_errstr(code);
   ErrorCode kind = ErrorCode::io;
   if (code == SQLITE_CORRUPT || code == SQLITE_NOTADB || extended == SQLITE_IOERR_DATA || code == SQLITE_IOERR_DATA) {
     kind = ErrorCode::corrupt;
-    message += " (a page of the database is damaged)";
+    message += " (a database page is corrupt)";
   } else if (code == SQLITE_FULL) {
     kind = ErrorCode::out_of_space;
   } else if (code == SQLITE_BUSY || code == SQLITE_LOCKED || code == SQLITE_PROTOCOL) {
@@ -31,23 +31,25 @@ Error sqlite_error(sqlite3* connection, int code, std::string_view doing) {
 
 // ---- Statement --------------------------------------------------------------------------------------------------
 
-Statement::Statement(sqlite3_stmt* statement, sqlite3* connection, std::size_t& lent)
-    : statement_(statement), connection_(connection), lent_(&lent) {
-  ++lent;
+Statement::Statement(sqlite3_stmt* statement, sqlite3* connection, std::size_t& borrowed)
+    : statement_(statement), connection_(connection), borrowed_(&borrowed) {
+  ++borrowed;
 }
 Statement::Statement(Statement&& other) noexcept
-    : statement_(std::exchange(other.statement_, nullptr)), connection_(other.connection_), lent_(other.lent_) {}
+    : statement_(std::exchange(other.statement_, nullptr)),
+      connection_(other.connection_),
+      borrowed_(other.borrowed_) {}
 Statement::~Statement() {
   if (statement_ != nullptr) {
     sqlite3_reset(statement_);
     sqlite3_clear_bindings(statement_);
-    --*lent_;
+    --*borrowed_;
   }
 }
 
 namespace {
 void check_bound(int code) {
-  HANSA_ASSERT(code == SQLITE_OK, "a parameter exists and the statement is reset");
+  HANSA_ASSERT(code == SQLITE_OK, "the parameter must exist and the statement must be reset");
 }
 }  // namespace
 
@@ -56,7 +58,7 @@ Statement& Statement::bind(int index, std::int64_t value) {
   return *this;
 }
 Statement& Statement::bind(int index, std::string_view text) {
-  // A null pointer would bind NULL; empty text is text.
+  // A null pointer would bind NULL instead of an empty string.
   const char* data = text.data() != nullptr ? text.data() : "";
   check_bound(sqlite3_bind_text64(statement_, index, data, text.size(), SQLITE_STATIC, SQLITE_UTF8));
   return *this;
@@ -111,7 +113,7 @@ bool Statement::column_null(int index) const {
 
 namespace {
 std::string pragmas(const DatabaseOptions& options, RealConnection::Role role) {
-  // The writer sees every page it changes; readers share the rest.
+  // The writer gets half of the cache, because it reads every page that it changes. The readers share the other half.
   const std::int64_t parts = role == RealConnection::Role::writer ? 2 : 2 * static_cast<std::int64_t>(options.readers);
   const std::int64_t cache_kib = std::max<std::int64_t>(options.cache_bytes / parts / 1024, 256);
   std::string text = "PRAGMA cache_size=-" + std::to_string(cache_kib) + ";PRAGMA temp_store=MEMORY;";
@@ -130,7 +132,7 @@ Result<std::unique_ptr<RealConnection>> RealConnection::open(Vfs& vfs, const Dat
                     (role == Role::writer ? SQLITE_OPEN_CREATE : 0);
   const int code = sqlite3_open_v2(options.path.c_str(), &handle, flags, vfs.name());
   std::unique_ptr<RealConnection> connection(new RealConnection(handle));
-  if (code != SQLITE_OK) return sqlite_error(handle, code & 0xff, "cannot open the database " + options.path);
+  if (code != SQLITE_OK) return sqlite_error(handle, code & 0xff, "failed to open the database " + options.path);
   int reserve = page_reserve;
   sqlite3_file_control(handle, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserve);
   constexpr int busy_milliseconds = 5000;
@@ -141,22 +143,22 @@ Result<std::unique_ptr<RealConnection>> RealConnection::open(Vfs& vfs, const Dat
 }
 
 RealConnection::~RealConnection() {
-  HANSA_ASSERT(is_at_rest(), "statements end before their connection");
+  HANSA_ASSERT(is_idle(), "all statements must be destroyed before their connection");
   for (auto& [sql, statement] : statements_) sqlite3_finalize(statement);
   sqlite3_close_v2(handle_);
 }
 
 Result<Statement> RealConnection::prepare(std::string_view sql) {
   if (auto known = statements_.find(sql); known != statements_.end()) {
-    HANSA_ASSERT(sqlite3_stmt_busy(known->second) == 0, "a statement is not used inside its own loop");
-    return Statement(known->second, handle_, lent_);
+    HANSA_ASSERT(sqlite3_stmt_busy(known->second) == 0, "a cached statement must not be reused while it is running");
+    return Statement(known->second, handle_, borrowed_);
   }
   sqlite3_stmt* statement = nullptr;
   const int code = sqlite3_prepare_v3(handle_, sql.data(), static_cast<int>(sql.size()), SQLITE_PREPARE_PERSISTENT,
                                       &statement, nullptr);
   if (code != SQLITE_OK) return sqlite_error(handle_, code & 0xff, std::string(sql));
   statements_.emplace(std::string(sql), statement);
-  return Statement(statement, handle_, lent_);
+  return Statement(statement, handle_, borrowed_);
 }
 
 Result<void> RealConnection::execute(std::string_view sql) {
@@ -188,7 +190,8 @@ Result<void> RealConnection::copy_to(RealConnection& target) {
 }
 
 Result<void> copy_database(Vfs& vfs, const DatabaseOptions& options, const std::string& path) {
-  if (vfs.disk().info(path)) return make_error(ErrorCode::exists, path + " exists; a copy is a new file");
+  if (vfs.disk().info(path))
+    return make_error(ErrorCode::exists, path + " already exists; choose a new path for the copy");
   DatabaseOptions target = options;
   target.path = path;
   HANSA_TRY(const auto from, RealConnection::open(vfs, options, RealConnection::Role::reader));
@@ -211,14 +214,14 @@ class ReaderPool::Transaction final : public ReadTransaction {
       : pool_(pool), connection_(std::move(connection)) {}
   ~Transaction() override {
     if (!began_) return;
-    // A connection whose transaction cannot be ended is not used again.
-    if (connection_->run("COMMIT")) pool_.give_back(std::move(connection_));
+    // A connection is not reused if its transaction cannot be ended.
+    if (connection_->run("COMMIT")) pool_.release(std::move(connection_));
   }
 
   Result<void> begin() {
     HANSA_CHECK(connection_->run("BEGIN"));
     began_ = true;
-    // The first read fixes the revision that everything after it sees.
+    // The first read determines the revision that the transaction sees.
     HANSA_TRY(auto read, connection_->prepare("SELECT v FROM meta WHERE k='revision'"));
     HANSA_TRY(const bool row, read.step());
     revision_ = row ? static_cast<Revision>(read.column_int(0)) : 0;
@@ -240,14 +243,15 @@ class ReaderPool::Transaction final : public ReadTransaction {
     std::vector<KeyValue> result;
     const std::string end = end_of_prefix(prefix);
     if (!end.empty() && after >= end) return result;
-    // One lower bound, the tighter one: SQLite would use only one of two, and perhaps the other.
+    // Pass only the tighter of the two lower bounds. SQLite would use just one for the index, and might pick the wrong
+    // one.
     const bool past = after >= prefix;
     std::string sql = "SELECT k,v,c,m,n FROM kv WHERE k";
     sql += past && !after.empty() ? ">?1" : ">=?1";
     if (!end.empty()) sql += " AND k<?3";
     HANSA_TRY(auto read, connection_->prepare(sql + " ORDER BY k LIMIT ?2"));
-    constexpr std::size_t most = std::numeric_limits<std::int64_t>::max();
-    read.bind(1, past ? after : prefix).bind(2, static_cast<std::int64_t>(std::min(limit, most)));
+    constexpr std::size_t max_limit = std::numeric_limits<std::int64_t>::max();
+    read.bind(1, past ? after : prefix).bind(2, static_cast<std::int64_t>(std::min(limit, max_limit)));
     if (!end.empty()) read.bind(3, std::string_view(end));
     while (true) {
       HANSA_TRY(const bool row, read.step());
@@ -285,8 +289,8 @@ Result<std::unique_ptr<RealConnection>> ReaderPool::take() {
   return RealConnection::open(vfs_, options_, RealConnection::Role::reader);
 }
 
-void ReaderPool::give_back(std::unique_ptr<RealConnection> connection) {
-  HANSA_ASSERT(connection->is_at_rest(), "a connection is handed on without statements that somebody still has");
+void ReaderPool::release(std::unique_ptr<RealConnection> connection) {
+  HANSA_ASSERT(connection->is_idle(), "a connection must have no live statements when it returns to the pool");
   const MutexLock guard(mutex_);
   if (idle_.size() < options_.readers) idle_.push_back(std::move(connection));
 }

@@ -1,8 +1,8 @@
-// Database: SQLite as Hansa uses it: opened through a VFS on the Disk port (so that the simulator tears its files
-// too), WAL, one writer, a pool of readers with cached statements, a checksum on every page: a flipped bit is
-// ErrorCode::corrupt, never an answer.
+// A thin wrapper around SQLite. A database runs in WAL mode with one writer and a pool of readers that cache their
+// statements. All I/O goes through io::Disk (vfs.h), so that the simulator can inject faults. Every page has a
+// checksum, so a flipped bit yields ErrorCode::corrupt instead of a wrong result.
 //
-// The only files of the project that include sqlite3.h are .cc files of the rooms that rooms.txt names.
+// Only .cc files of the modules listed in tools/modules.txt may include sqlite3.h.
 #pragma once
 
 #include <cstdint>
@@ -22,13 +22,13 @@ struct sqlite3_stmt;
 
 namespace hansa::meta::sqlite {
 
-// A prepared statement, borrowed from its connection's cache. Columns count from 0, parameters from 1. Text and blobs
-// bound must stay alive until reset; what column_* returns lives until the next step or reset. Resets when dropped,
-// which is before its connection is handed on or closed.
+// A prepared statement, borrowed from its connection's cache. Columns are numbered from 0 and parameters from 1. Bound
+// text and blobs must stay valid until reset(). The results of column_*() are valid until the next step() or reset().
+// The destructor resets the statement, and must run before the connection is returned to its pool or closed.
 class Statement {
  public:
-  // `lent` counts those of its connection that live.
-  Statement(sqlite3_stmt* statement, sqlite3* connection, std::size_t& lent);
+  // `borrowed` is the connection's count of live Statement objects.
+  Statement(sqlite3_stmt* statement, sqlite3* connection, std::size_t& borrowed);
   ~Statement();
   Statement(Statement&& other) noexcept;
   Statement& operator=(Statement&&) = delete;
@@ -38,8 +38,8 @@ class Statement {
   Statement& bind(int index, ConstBytes blob);
   Statement& bind_null(int index);
 
-  Result<bool> step();  // true: a row stands ready; false: done
-  Result<void> run();   // steps to the end, rows dropped
+  Result<bool> step();  // Returns true if a row is available and false at the end.
+  Result<void> run();   // Runs to completion and discards the rows.
   void reset();
 
   std::int64_t column_int(int index) const;
@@ -50,48 +50,54 @@ class Statement {
  private:
   sqlite3_stmt* statement_;
   sqlite3* connection_;
-  std::size_t* lent_;
+  std::size_t* borrowed_;
 };
 
-// One connection; used by one thread at a time.
+// A database connection.
+//
+// Thread safety: use it from one thread at a time.
 class Connection {
  public:
   virtual ~Connection() = default;
-  virtual Result<Statement> prepare(std::string_view sql) = 0;  // cached by text
-  virtual Result<void> execute(std::string_view sql) = 0;       // several statements, no results
-  virtual std::int64_t changes() const = 0;                     // rows changed by the last statement
+  virtual Result<Statement> prepare(std::string_view sql) = 0;  // Statements are cached by their SQL text.
+  virtual Result<void> execute(std::string_view sql) = 0;  // Runs one or more statements and discards their results.
+  virtual std::int64_t changes() const = 0;  // Returns the number of rows that the last statement changed.
   virtual std::int64_t last_insert_id() const = 0;
 };
 
-// Tables derived from the records, kept in step with them: apply() runs inside the transaction that writes them.
-// When name or schema_version are new to a database, the tables are dropped and filled from all records.
+// A set of tables derived from the key-value records. apply() runs in the transaction that writes the records, so the
+// two are always consistent. If a database has not seen this name and schema version, the tables are recreated and
+// rebuilt from all records.
 class Projection {
  public:
   virtual ~Projection() = default;
   virtual std::string_view name() const = 0;
   virtual int schema_version() const = 0;
-  virtual Result<void> create(Connection& connection) = 0;  // tables, empty; drops old ones first
+  virtual Result<void> create(Connection& connection) = 0;  // Drops the old tables and creates empty ones.
   virtual Result<void> apply(Connection& connection, const ChangeSet& changes) = 0;
-  // The records were read anew, up to `revision`: what happened since the last change set is known by its end only, so
-  // ages that the tables keep begin now. In the transaction that ends the loading.
+  // Called in the last transaction of a reload up to `revision`. The intermediate changes since the last change set are
+  // unknown, so any ages that the tables track must restart now.
   virtual Result<void> history_lost(Connection& connection, Revision revision);
 };
 
-// A read transaction on a pooled connection: records and projected tables at one revision. Short-lived; one thread;
-// never held across a suspension. A long one keeps the WAL from being reset (trap T7).
+// A read transaction on a pooled connection. It shows the records and the projected tables at one revision. Keep it
+// short, because it prevents the WAL from being reset (T7).
+//
+// Thread safety: use it from one thread, and do not hold it across a co_await.
 class ReadTransaction : public Snapshot {
  public:
   virtual Connection& connection() = 0;
 };
 
 struct DatabaseOptions {
-  std::string path;  // absolute; the directory exists
+  std::string path;  // An absolute path in an existing directory.
+  // The number of idle reader connections to keep.
   std::size_t readers = 8;
-  std::int64_t cache_bytes = 64 * 1024 * 1024;  // page cache of all connections together
-  int checkpoint_pages = 1000;                  // the WAL is copied into the database each time it has grown by so many
-  bool full_sync = true;                        // synchronous=FULL: this file is the truth; NORMAL for views
+  std::int64_t cache_bytes = 64 * 1024 * 1024;  // The total page cache of all connections.
+  int checkpoint_pages = 1000;                  // The WAL is checkpointed each time it has grown by this many pages.
+  bool full_sync = true;  // True selects synchronous=FULL, for the source of truth. Views use NORMAL.
 };
 
-class Store;  // store.h: MetadataStore on one Database: truth and view in one file
+class Store;  // Defined in store.h.
 
 }  // namespace hansa::meta::sqlite

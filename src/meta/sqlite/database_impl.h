@@ -1,4 +1,4 @@
-// The connections behind database.h. Private to this room.
+// Implements the interfaces of database.h. Private to this module.
 #pragma once
 
 #include <map>
@@ -6,14 +6,15 @@
 #include <string>
 #include <vector>
 
+#include "base/mutex.h"
 #include "meta/sqlite/database.h"
 #include "meta/sqlite/vfs.h"
-#include "base/mutex.h"
 
 namespace hansa::meta::sqlite {
 
-// An Error from a result code: page checksums and malformed files are corrupt, a full disk out_of_space.
-Error sqlite_error(sqlite3* connection, int code, std::string_view doing);
+// Converts a SQLite result code. A bad page checksum or a malformed file becomes ErrorCode::corrupt, and a full disk
+// becomes out_of_space.
+Error sqlite_error(sqlite3* connection, int code, std::string_view context);
 
 class RealConnection final : public Connection {
  public:
@@ -28,16 +29,16 @@ class RealConnection final : public Connection {
   std::int64_t changes() const override;
   std::int64_t last_insert_id() const override;
 
-  // One statement without results, prepared once: for those that come with every transaction.
+  // Runs one cached statement and discards its results. Used for BEGIN and COMMIT, which every transaction needs.
   Result<void> run(std::string_view sql);
 
-  // Copies the whole database into `target`, which nobody else uses; this one may be written meanwhile.
+  // Copies the whole database into `target`, which must not be in use. The source may be written concurrently.
   Result<void> copy_to(RealConnection& target);
-  bool is_at_rest() const { return lent_ == 0; }  // nobody has one of its statements
+  bool is_idle() const { return borrowed_ == 0; }  // Returns true if no Statement of this connection is live.
 
  private:
   explicit RealConnection(sqlite3* handle) : handle_(handle) {}
-  // Statements begin alike, but few are of one length.
+  // Compares lengths first, because statements share long prefixes but rarely have the same length.
   struct ShorterFirst {
     using is_transparent = void;
     bool operator()(std::string_view a, std::string_view b) const {
@@ -47,14 +48,17 @@ class RealConnection final : public Connection {
 
   sqlite3* handle_;
   std::map<std::string, sqlite3_stmt*, ShorterFirst> statements_;
-  std::size_t lent_ = 0;
+  std::size_t borrowed_ = 0;
 };
 
-// The database of `options` as it is now, into the new file `path`; it may be written meanwhile. exists: there is one.
+// Copies the current state of the database to the new file `path`. The source may be written concurrently. Fails with
+// ErrorCode::exists if `path` exists.
 Result<void> copy_database(Vfs& vfs, const DatabaseOptions& options, const std::string& path);
 
-// The readers of one database, handed out one transaction at a time. Thread-safe. More than options.readers at once
-// open connections that are closed afterwards, so that nobody waits for another's snapshot.
+// A pool of read connections, each used by one transaction at a time. If the pool is empty it opens another connection,
+// so a reader never waits for another. At most options.readers idle connections stay open.
+//
+// Thread safety: all methods are thread-safe.
 class ReaderPool {
  public:
   ReaderPool(Vfs& vfs, DatabaseOptions options) : vfs_(vfs), options_(std::move(options)) {}
@@ -63,15 +67,15 @@ class ReaderPool {
  private:
   class Transaction;
   Result<std::unique_ptr<RealConnection>> take();
-  void give_back(std::unique_ptr<RealConnection> connection);
+  void release(std::unique_ptr<RealConnection> connection);
 
   Vfs& vfs_;
   DatabaseOptions options_;
   Mutex mutex_;
-  std::vector<std::unique_ptr<RealConnection>> idle_;
+  std::vector<std::unique_ptr<RealConnection>> idle_ HANSA_GUARDED_BY(mutex_);
 };
 
-// First key after all keys with `prefix`; empty: there is none.
+// Returns the first key after all keys that start with `prefix`, or an empty string if there is none.
 std::string end_of_prefix(std::string_view prefix);
 
 }  // namespace hansa::meta::sqlite

@@ -14,19 +14,22 @@ namespace hansa::meta::sqlite {
 namespace {
 
 constexpr std::size_t header_bytes = 32;
-constexpr std::string_view empty_mark = "hansa: nothing of this is needed";  // in the place of the header
-static_assert(empty_mark.size() == header_bytes);
+// Replaces the WAL header. This text is stored on disk.
+constexpr std::string_view empty_marker = "hansa: nothing of this is needed";
+static_assert(empty_marker.size() == header_bytes);
 constexpr std::size_t frame_header_bytes = 24;
 constexpr std::size_t frame_bytes = frame_header_bytes + page_size;
-constexpr std::size_t sector = 512;  // what a disk writes whole or not at all
+constexpr std::size_t sector = 512;  // The unit that a disk writes atomically.
 
-// Also where an error cut the write of the mark, after one byte at least. No bit that flips makes this of a header.
-bool mark_was_begun(ConstBytes header) {
-  constexpr std::array<unsigned char, 3> magic = {0x37, 0x7f, 0x06};  // what a log begins with, and then 0x82 or 0x83
+// Returns true if the header starts with the marker, even if an I/O error left only its first byte. No single bit flip
+// turns a valid header into this.
+bool starts_with_marker(ConstBytes header) {
+  // A WAL starts with these bytes, followed by 0x82 or 0x83.
+  constexpr std::array<unsigned char, 3> magic = {0x37, 0x7f, 0x06};
   bool marked = true;
   for (std::size_t at = 0; at < magic.size(); ++at) {
     const auto byte = std::to_integer<unsigned char>(header[at]);
-    marked = marked && byte == static_cast<unsigned char>(empty_mark[at]);
+    marked = marked && byte == static_cast<unsigned char>(empty_marker[at]);
     if (!marked && (at == 0 || byte != magic[at])) return false;
   }
   return true;
@@ -38,7 +41,7 @@ struct Sum {
   bool operator==(const Sum&) const = default;
 };
 
-// Over words in the order of the machine's bytes, as SQLite sums where it writes.
+// Computes SQLite's WAL checksum over words in native byte order, as SQLite does when it writes.
 Sum add(Sum sum, ConstBytes bytes) {
   std::array<std::uint32_t, 2> words{};
   for (std::size_t at = 0; at + sizeof(words) <= bytes.size(); at += sizeof(words)) {
@@ -49,7 +52,7 @@ Sum add(Sum sum, ConstBytes bytes) {
   return sum;
 }
 
-// Stored numbers are big-endian, sums too.
+// All stored numbers, including checksums, are big-endian.
 std::uint32_t number_at(ConstBytes bytes, std::size_t at) {
   std::uint32_t out = 0;
   for (const std::byte one : bytes.subspan(at, 4)) out = out << 8U | std::to_integer<std::uint32_t>(one);
@@ -61,13 +64,13 @@ Sum two_at(ConstBytes bytes, std::size_t at) {
 }
 
 struct Frame {
-  std::uint32_t page = 0;  // counted from 1
+  std::uint32_t page = 0;  // Starts at 1.
   bool commit = false;
   Sum salts;
   Sum stored;
   std::uint64_t offset = 0;
 
-  // Its header may be half an older one if a power cut tore it there.
+  // A frame header that crosses a sector boundary can be half old and half new after a power failure.
   bool may_be_torn() const { return offset / sector != (offset + frame_header_bytes - 1) / sector; }
 };
 
@@ -83,28 +86,29 @@ Sum sum_of(Sum before, ConstBytes frame) {
   return add(add(before, frame.first(8)), frame.subspan(frame_header_bytes));
 }
 
-Error damaged(const std::string& path, std::uint64_t offset) {
+Error corruption_error(const std::string& path, std::uint64_t offset) {
   return make_error(ErrorCode::corrupt, Subject::file,
-                    path + " is damaged at byte " + std::to_string(offset) +
-                        ", and commits that were acknowledged come after it. Restore the directory from a backup; or, to "
-                        "go on without them, keep a copy of the directory and run: truncate -s " +
+                    path + " is corrupt at byte " + std::to_string(offset) +
+                        ", and acknowledged commits follow that point. Restore the directory from a backup; or, to "
+                        "continue without those commits, keep a copy of the directory and run: truncate -s " +
                         std::to_string(offset) + " " + path);
 }
 
-// What the frames so far say.
-class Walk {
+// Follows the checksum chain of the frames and remembers the first break.
+class FrameChain {
  public:
-  explicit Walk(ConstBytes header) : salts_(two_at(header, 16)) {
+  explicit FrameChain(ConstBytes header) : salts_(two_at(header, 16)) {
     const Sum own = add({}, header.first(24));
     const Sum stored = two_at(header, 24);
     before_ = {own, stored};
     if (own == stored) return;
-    // Whichever of the two is the flipped one, the first frame was summed from the other; its salts are the header's.
-    misfit_ = 0;
+    // Either the header or its checksum is corrupt, and the first frame chains from the intact one. Take the salts from
+    // that frame.
+    first_invalid_ = 0;
     salts_known_ = false;
   }
 
-  // Whether something that was acknowledged is damaged, now that this frame was seen.
+  // Processes the next frame. Returns true if it proves that an acknowledged transaction is corrupt.
   bool take(ConstBytes bytes, std::uint64_t offset) {
     const Frame frame = frame_of(bytes, offset);
     if (!salts_known_) salts_ = frame.salts;
@@ -114,30 +118,31 @@ class Walk {
     const bool one = before_.front() == before_.back();
     const bool summed = own == frame.stored || (!one && sum_of(before_.back(), bytes) == frame.stored);
     const bool follows = salted && summed;
-    if (misfit_ && follows && after_commit_) return true;
+    if (first_invalid_ && follows && after_commit_) return true;
     before_ = {frame.stored, frame.stored};
-    if (!misfit_ && !follows) {
-      misfit_ = offset;
-      before_.front() = own;  // the next one was summed from what this one should say, or from what it says
+    if (!first_invalid_ && !follows) {
+      first_invalid_ = offset;
+      before_.front() = own;  // The next frame chains from either the computed or the stored checksum of this one.
     }
-    // The sum vouches for the mark of a commit, but not for the salts, which may be what is damaged.
+    // The checksum covers the commit flag but not the salts, which may be the corrupt part.
     after_commit_ = frame.commit && (summed || (salted && !frame.may_be_torn()));
     return false;
   }
 
-  // Offset of the first that does not follow; 0: the log's header.
-  const std::optional<std::uint64_t>& misfit() const { return misfit_; }
+  // Returns the offset of the first invalid frame, or 0 if the WAL header is invalid.
+  const std::optional<std::uint64_t>& first_invalid() const { return first_invalid_; }
 
  private:
   Sum salts_;
   bool salts_known_ = true;
-  std::array<Sum, 2> before_;  // what the next frame may have been summed from
-  std::optional<std::uint64_t> misfit_;
-  bool after_commit_ = false;  // the last frame ended a transaction
+  std::array<Sum, 2> before_;  // The checksums that the next frame may chain from.
+  std::optional<std::uint64_t> first_invalid_;
+  bool after_commit_ = false;  // The previous frame ended a transaction.
 };
 
-// The frames of a log whose header tells nothing: those whose salts are the first one's.
-class Pages {
+// Collects the committed pages of a WAL whose header is invalid, from the frames that have the same salts as the first
+// one.
+class CommittedPages {
  public:
   void take(const Frame& frame) {
     if (!salts_) salts_ = frame.salts;
@@ -152,23 +157,25 @@ class Pages {
     open_.clear();
   }
 
-  // What an older log left follows on this one's frames; where it lies between them, one of them is damaged.
+  // Frames of an older WAL can only come after those of this one. Returns true if they are interleaved, which means
+  // that a frame is corrupt.
   bool scattered() const { return scattered_; }
-  // Offsets of the frames that the last commit made valid, by page.
+  // Returns the offset of the newest committed frame of each page.
   const std::map<std::uint32_t, std::uint64_t>& last() const { return last_; }
 
  private:
   std::optional<Sum> salts_;
-  std::map<std::uint32_t, std::uint64_t> open_;  // of a transaction whose commit was not seen yet
+  std::map<std::uint32_t, std::uint64_t> open_;  // The frames since the last commit.
   std::map<std::uint32_t, std::uint64_t> last_;
   bool ended_ = false;
   bool scattered_ = false;
 };
 
-// Whether the database has what the log says of each page. Its pages end in a checksum of their own (vfs.h).
-Result<bool> is_copied(io::File& log, io::File& database) {
+// Returns true if the database contains every committed page of the WAL. The comparison skips the checksum at the end
+// of each page (vfs.h).
+Result<bool> is_checkpointed(io::File& log, io::File& database) {
   std::vector<std::byte> bytes(frame_bytes);
-  Pages pages;
+  CommittedPages pages;
   for (std::uint64_t offset = header_bytes;; offset += frame_bytes) {
     HANSA_TRY(const std::size_t got, log.read(offset, bytes));
     if (got < frame_bytes) break;
@@ -178,9 +185,9 @@ Result<bool> is_copied(io::File& log, io::File& database) {
   std::vector<std::byte> stored(page_size);
   for (const auto& [page, offset] : pages.last()) {
     if (page == 0) return false;
-    HANSA_TRY(const std::size_t of_log, log.read(offset + frame_header_bytes, Bytes(bytes).first(page_size)));
-    HANSA_TRY(const std::size_t of_database, database.read(std::uint64_t{page - 1} * page_size, stored));
-    if (of_log != page_size || of_database != page_size) return false;
+    HANSA_TRY(const std::size_t log_bytes, log.read(offset + frame_header_bytes, Bytes(bytes).first(page_size)));
+    HANSA_TRY(const std::size_t database_bytes, database.read(std::uint64_t{page - 1} * page_size, stored));
+    if (log_bytes != page_size || database_bytes != page_size) return false;
     if (std::memcmp(bytes.data(), stored.data(), page_size - page_reserve) != 0) return false;
   }
   return true;
@@ -192,25 +199,25 @@ Result<LogUse> check_log(io::File& log, io::File& database, const std::string& p
   std::vector<std::byte> bytes(frame_bytes);
   HANSA_TRY(const std::size_t head, log.read(0, Bytes(bytes).first(header_bytes)));
   if (head < header_bytes) return LogUse::read;
-  if (mark_was_begun(ConstBytes(bytes).first(header_bytes))) return LogUse::empty;
-  Walk walk(ConstBytes(bytes).first(header_bytes));
-  const bool header_fits = !walk.misfit();
+  if (starts_with_marker(ConstBytes(bytes).first(header_bytes))) return LogUse::empty;
+  FrameChain chain(ConstBytes(bytes).first(header_bytes));
+  const bool header_valid = !chain.first_invalid();
   for (std::uint64_t offset = header_bytes;; offset += frame_bytes) {
     HANSA_TRY(const std::size_t got, log.read(offset, bytes));
     if (got < frame_bytes) break;
-    if (!walk.take(bytes, offset)) continue;
-    if (header_fits) return damaged(path, *walk.misfit());
-    HANSA_TRY(const bool copied, is_copied(log, database));
-    if (!copied) return damaged(path, *walk.misfit());
+    if (!chain.take(bytes, offset)) continue;
+    if (header_valid) return corruption_error(path, *chain.first_invalid());
+    HANSA_TRY(const bool copied, is_checkpointed(log, database));
+    if (!copied) return corruption_error(path, *chain.first_invalid());
     break;
   }
-  return header_fits ? LogUse::read : LogUse::empty;
+  return header_valid ? LogUse::read : LogUse::empty;
 }
 
 Result<void> empty_log(io::File& log) {
   HANSA_TRY(const std::uint64_t size, log.size());
   if (size >= header_bytes) {
-    HANSA_CHECK(log.write(0, std::as_bytes(std::span(empty_mark))));
+    HANSA_CHECK(log.write(0, std::as_bytes(std::span(empty_marker))));
     HANSA_CHECK(log.sync());
   }
   HANSA_CHECK(log.truncate(0));

@@ -1,23 +1,24 @@
-// LogCheck: whether a write-ahead log that the last process left lacks transactions that were acknowledged.
+// Detects whether the write-ahead log (WAL) of a crashed process has lost acknowledged transactions.
 //
-// SQLite ends the log at the first frame whose checksum does not fit: it takes that for the end of what the process
-// wrote before power failed. It may as well be a flipped bit among commits that were synced. The two can be told apart:
-// with synchronous=FULL a commit is synced before the next transaction writes anything. So where a commit frame and a
-// frame that was written after it follow on the misfit, what lies before them was durable, and is damaged.
+// SQLite ends the WAL at the first frame with a bad checksum, and assumes that a power failure tore it. The cause can
+// also be a flipped bit in a commit that was synced. With synchronous=FULL the two cases can be distinguished, because
+// a commit is synced before the next transaction writes anything. If the bad frame is followed by a commit frame and
+// then by a later frame, the bad frame was durable and is corrupt.
 //
-// Frames follow on each other by their checksums, each of which begins with the one before, as it is stored; salts are
-// those of the log's header (the file format: https://sqlite.org/fileformat2.html, "The Write-Ahead Log").
+// Frames form a chain: the checksum of each starts from the stored checksum of the previous one, and each carries the
+// salts of the WAL header. See "The Write-Ahead Log" in https://sqlite.org/fileformat2.html.
 //
-// Where the log's header does not fit, SQLite reads nothing of the log. That loses nothing if all of it was copied
-// into the database before: so it is when a new header was being written, to begin the log anew, and was cut.
-// The pages of the log are therefore compared with those of the database. Such a log must be emptied before SQLite
-// writes to it: it would keep the header's salts, and the old frames behind the new ones would look like damage later.
+// If the WAL header is invalid, SQLite ignores the whole WAL. That loses nothing if the WAL was fully checkpointed, as
+// is the case when a crash tears the new header that restarts the WAL. The check therefore compares the pages of the
+// WAL with the database. Such a WAL must be emptied before SQLite writes to it. SQLite would keep the salts, and the
+// old frames after the new ones would later look like corruption.
 //
-// A log that is cut off to nothing is marked first (empty_log): a power cut amidst the truncation may leave any part of
-// a file, and the log's beginning without its end would put older pages over newer ones that the database has already.
+// empty_log() writes a marker before it truncates the WAL. A power failure during truncation can leave any part of the
+// file, and replaying only the start of the WAL would overwrite newer pages in the database with older ones.
 //
-// Not told apart: damage to the last transaction alone, which looks like one that power failure tore. So do the last
-// two together, if the frame between them is damaged and its mark of a commit is gone or lies at a sector's border.
+// Limitation: corruption that affects only the last transaction looks like a torn write and is not detected. The same
+// holds for the last two transactions if the commit frame between them is corrupt and has either lost its commit flag
+// or has a header that crosses a sector boundary.
 #pragma once
 
 #include <cstdint>
@@ -29,17 +30,19 @@
 namespace hansa::meta::sqlite {
 
 enum class LogUse : std::uint8_t {
-  read,   // by SQLite, as far as it fits
-  empty,  // nothing of it is needed
+  read,   // Let SQLite replay the valid part of the WAL.
+  empty,  // The WAL is not needed. Call empty_log().
 };
 
-// corrupt, with what to do, if acknowledged transactions cannot be read. `path`: of the log. Reads only; blocks.
-// REQUIRES: a log of this room's pages (vfs.h), of a database with synchronous=FULL.
+// Checks the WAL at `path` without changing it. Fails with ErrorCode::corrupt and recovery instructions if acknowledged
+// transactions are unreadable. Blocks.
+// REQUIRES: the database uses the page format of vfs.h and synchronous=FULL.
 Result<LogUse> check_log(io::File& log, io::File& database, const std::string& path);
 
-// Cuts the log off to nothing, in two durable steps: its header becomes a mark that check_log() takes for `empty` and
-// SQLite for no log, then the file is truncated. Only after both may a new header take the mark's place. Blocks.
-// REQUIRES: all of it is in the database, durably.
+// Empties the WAL in two durable steps. It overwrites the header with a marker, for which check_log() returns
+// LogUse::empty and SQLite ignores the file. It then truncates the file. A new header may be written only after both
+// steps. Blocks.
+// REQUIRES: the whole WAL has been durably checkpointed.
 Result<void> empty_log(io::File& log);
 
 }  // namespace hansa::meta::sqlite

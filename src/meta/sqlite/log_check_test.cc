@@ -1,4 +1,4 @@
-// A log that was left by a process which ended at once, and flipped in every place.
+// Tests recovery from the WAL of a crashed process, with bit flips and torn writes at every position.
 #include "meta/sqlite/log_check.h"
 
 #include <gtest/gtest.h>
@@ -42,13 +42,13 @@ class LogCheck : public ::testing::Test {
       before_last = contents(options.database.path + "-wal").size();
       harness.run(put(store.get(), i));
     }
-    // As they lie there while the store is open, and so when its process ends at once.
+    // Copy the files while the store is open, which is the state that a crash leaves.
     database = contents(options.database.path);
     log = contents(options.database.path + "-wal");
     revision = store->snapshot().value()->revision();
   }
   io::Task<void> put(Store* store, int i) {
-    // A record of several pages, so that a transaction has several frames.
+    // The value spans several pages, so that each transaction has several frames.
     Commit commit{.operation = "op",
                   .compares = {},
                   .puts = {{"key" + std::to_string(i), std::string(9000, static_cast<char>('a' + i))}},
@@ -63,7 +63,7 @@ class LogCheck : public ::testing::Test {
     write(options.database.path + "-wal", changed);
     return open();
   }
-  // The revision that a store with this log shows; nullopt: it is said to be damaged.
+  // Opens a store with the given WAL and returns its revision, or nullopt if it reports corruption.
   std::optional<Revision> shown(const std::string& changed) {
     auto store = open_with(changed);
     if (store) return (*store)->snapshot().value()->revision();
@@ -82,11 +82,11 @@ class LogCheck : public ::testing::Test {
   StoreOptions options;
   std::string database;
   std::string log;
-  std::size_t before_last = 0;  // bytes of the log without the last commit
+  std::size_t before_last = 0;  // The size of the WAL before the last commit.
   Revision revision = 0;
 };
 
-// With SQLite's own locks, as a backup's hook or a curious administrator has them.
+// The other program uses SQLite's default locking, as a backup tool or the sqlite3 shell would.
 TEST_F(LogCheck, AnotherProgramCannotOpenTheDatabaseWhileItIsInUse) {
   const auto store = open().value();
   harness.run(put(store.get(), commits));
@@ -94,21 +94,22 @@ TEST_F(LogCheck, AnotherProgramCannotOpenTheDatabaseWhileItIsInUse) {
   ASSERT_EQ(sqlite3_open_v2(options.database.path.c_str(), &other, SQLITE_OPEN_READWRITE, "unix"), SQLITE_OK);
   EXPECT_EQ(sqlite3_exec(other, "SELECT count(*) FROM sqlite_schema", nullptr, nullptr, nullptr), SQLITE_BUSY);
   sqlite3_close(other);
-  EXPECT_FALSE(contents(options.database.path + "-wal").empty()) << "its log was taken away";
+  EXPECT_FALSE(contents(options.database.path + "-wal").empty()) << "the other program removed the WAL";
 }
 
-// Sums lie in the pages of files that later versions read.
-TEST(PageSum, StaysAsItIs) {
+// The checksums are stored in database files, so the algorithm must never change.
+TEST(PageSum, IsStable) {
   std::string text;
-  for (int i = 0; i < 61; ++i) text += static_cast<char>('a' + i % 26);  // whole words of all lanes, some, and bytes
+  // 61 bytes cover a full block, some single words and some single bytes.
+  for (int i = 0; i < 61; ++i) text += static_cast<char>('a' + i % 26);
   EXPECT_EQ(page_sum(as_bytes(text), 7), 0xB2B7D2234B70454DU);
 }
 
-TEST_F(LogCheck, AWholeLogIsRead) {
+TEST_F(LogCheck, IntactLogIsReplayed) {
   EXPECT_EQ(shown(log), revision);
 }
 
-TEST_F(LogCheck, NoFlipLosesAnAcknowledgedCommitWithoutAWord) {
+TEST_F(LogCheck, NoBitFlipSilentlyLosesAnAcknowledgedCommit) {
   const bool full = std::getenv("HANSA_FULL") != nullptr;
   ASSERT_GT(before_last, header + 20 * frame);
   std::size_t refused = 0;
@@ -117,19 +118,19 @@ TEST_F(LogCheck, NoFlipLosesAnAcknowledgedCommitWithoutAWord) {
     ++tried;
     const auto seen = shown(flipped(at));
     refused += seen ? 0 : 1;
-    // The one before the last ends with a frame whose header may be one that power failure tore.
+    // Corruption in the last frame of the next-to-last commit can look like a torn write.
     if (seen) {
       EXPECT_GE(*seen, revision - 1) << "byte " << at << " flipped";
     }
     if (::testing::Test::HasFailure()) return;
-    // Every byte of what is not page, and some of the pages.
+    // Flip every header byte and a sample of the page bytes.
     const std::size_t in_frame = at < header ? 0 : (at - header) % frame;
     at += at < header || in_frame < 24 ? 1 : std::min<std::size_t>(full ? 13 : 509, frame - in_frame);
   }
   EXPECT_GT(refused, tried * 9 / 10);
 }
 
-TEST_F(LogCheck, TheAdviceMakesItStartWithWhatIsBeforeTheDamage) {
+TEST_F(LogCheck, SuggestedTruncationRecoversCommitsBeforeTheCorruption) {
   const std::size_t at = header + 10 * frame + 1000;
   auto store = open_with(flipped(at));
   ASSERT_FALSE(store);
@@ -142,8 +143,8 @@ TEST_F(LogCheck, TheAdviceMakesItStartWithWhatIsBeforeTheDamage) {
   EXPECT_LT(*seen, revision);
 }
 
-// What power failure leaves: the end torn, lost, or of an older log.
-TEST_F(LogCheck, ATornLastTransactionIsNoDamage) {
+// A power failure can leave the end of the WAL torn, missing, or filled with frames of an older WAL.
+TEST_F(LogCheck, TornLastTransactionIsNotCorruption) {
   for (std::size_t length = before_last; length <= log.size(); length += 512) {
     EXPECT_GE(shown(log.substr(0, length)).value_or(0), revision - 1) << length;
     std::string torn = log;
@@ -153,39 +154,39 @@ TEST_F(LogCheck, ATornLastTransactionIsNoDamage) {
   }
 }
 
-TEST_F(LogCheck, FramesOfAnOlderLogBehindTheEndAreNoDamage) {
+TEST_F(LogCheck, TrailingFramesOfAnOlderLogAreNotCorruption) {
   std::string other = log.substr(header);
   for (std::size_t at = 0; at < other.size(); at += frame) other[at + 9] = static_cast<char>(other[at + 9] ^ 0x55);
   EXPECT_EQ(shown(log + other), revision);
 }
 
-TEST_F(LogCheck, ALogWithoutAFrameIsNone) {
+TEST_F(LogCheck, LogWithoutFramesIsEmpty) {
   for (const std::size_t length : {std::size_t{0}, std::size_t{5}, header, header + 100}) {
     EXPECT_EQ(shown(log.substr(0, length)).value_or(99), 0U) << length;
   }
 }
 
-// A new header that an I/O error or the process's end cut after `length` bytes; its count of copies, from byte 12, its
-// salts and its sum are new.
+// Simulates a new WAL header whose write was interrupted after `length` bytes. The checkpoint sequence number (from
+// byte 12), the salts and the checksum differ from the old header.
 constexpr std::size_t first_new = 15;
-std::string with_cut_header(std::string log, std::size_t length) {
+std::string with_torn_header(std::string log, std::size_t length) {
   for (std::size_t at = first_new; at < length; ++at) log[at] = static_cast<char>(log[at] ^ 0x5a);
   return log;
 }
 
-class LogCheckOfACopiedLog : public LogCheck {
+class CheckpointedLogCheck : public LogCheck {
  protected:
-  LogCheckOfACopiedLog() {
+  CheckpointedLogCheck() {
     options.database.path = harness.directory() + "/copied.db";
     options.database.checkpoint_pages = 20;
     auto store = open().value();
     const auto now = [this] { return contents(options.database.path); };
-    // Until a commit is the one after which SQLite copies the log; it begins the log anew at the commit after that.
+    // Commit until SQLite checkpoints. The next commit would restart the WAL.
     for (database = before = now(); database == before; database = now()) harness.run(put(store.get(), next++));
     log = contents(options.database.path + "-wal");
     revision = store->snapshot().value()->revision();
   }
-  // What a disk has of the log, which was synced, if power fails right after `meanwhile`.
+  // Returns what remains of the synced WAL if the power fails right after `meanwhile`.
   std::string left_by_power_cut(std::uint64_t seed, const std::function<void(sim::SimDisk&, io::File&)>& meanwhile) {
     sim::World world({.seed = seed});
     sim::SimDisk disk(world, "power");
@@ -199,23 +200,24 @@ class LogCheckOfACopiedLog : public LogCheck {
     return left;
   }
 
-  std::string before;  // the database without what is in the log
+  std::string before;  // The database before the checkpoint.
   int next = 0;
 };
 
-// Seed 106868 of one node's simulator: it was taken for lost commits, and the start refused.
-TEST_F(LogCheckOfACopiedLog, AHeaderThatWasCutLosesNothingAndTheStoreStarts) {
+// Regression test (single-node simulator, seed 106868): a torn header was mistaken for lost commits and the store
+// refused to start.
+TEST_F(CheckpointedLogCheck, TornHeaderLosesNothing) {
   ASSERT_GT(next, 2);
   for (std::size_t length = first_new + 1; length <= header; ++length) {
-    EXPECT_EQ(shown(with_cut_header(log, length)), revision) << length << " bytes of a new header";
+    EXPECT_EQ(shown(with_torn_header(log, length)), revision) << length << " bytes of a new header";
   }
 }
 
-// SQLite takes the salts of a header that does not fit, and the frames of before lie behind those of the new log.
-TEST_F(LogCheckOfACopiedLog, AfterACutHeaderTheFramesOfBeforeAreNoDamageLater) {
+// SQLite reuses the salts of an invalid header, so the old frames would follow the new ones with the same salts.
+TEST_F(CheckpointedLogCheck, OldFramesAfterTornHeaderAreNotLaterSeenAsCorruption) {
   std::string crashed;
   {
-    auto store = open_with(with_cut_header(log, 16)).value();
+    auto store = open_with(with_torn_header(log, 16)).value();
     harness.run(put(store.get(), next));
     database = contents(options.database.path);
     crashed = contents(options.database.path + "-wal");
@@ -223,7 +225,7 @@ TEST_F(LogCheckOfACopiedLog, AfterACutHeaderTheFramesOfBeforeAreNoDamageLater) {
   EXPECT_EQ(shown(crashed), revision + 1);
 }
 
-TEST_F(LogCheckOfACopiedLog, AHeaderThatWasCutIsDamageIfAPageIsNotInTheDatabase) {
+TEST_F(CheckpointedLogCheck, TornHeaderIsCorruptionIfAPageIsMissingFromTheDatabase) {
   const std::string whole = database;
   ASSERT_EQ(whole.size() % 4096, 0U);
   std::size_t differing = 0;
@@ -233,24 +235,24 @@ TEST_F(LogCheckOfACopiedLog, AHeaderThatWasCutIsDamageIfAPageIsNotInTheDatabase)
     ++differing;
     database = whole;
     database.replace(at, 4096, old);
-    EXPECT_FALSE(shown(with_cut_header(log, 20))) << "page at " << at;
+    EXPECT_FALSE(shown(with_torn_header(log, 20))) << "page at " << at;
   }
   EXPECT_GT(differing, 5U);
   database = whole.substr(0, whole.size() - 4096);
-  EXPECT_FALSE(shown(with_cut_header(log, 20))) << "the last page is missing";
+  EXPECT_FALSE(shown(with_torn_header(log, 20))) << "the last page is missing";
 }
 
-TEST_F(LogCheckOfACopiedLog, AHeaderThatWasCutIsDamageIfTheSaltsOfAFrameAreDamagedToo) {
-  std::string changed = with_cut_header(log, 20);
+TEST_F(CheckpointedLogCheck, TornHeaderIsCorruptionIfFrameSaltsAreAlsoCorrupt) {
+  std::string changed = with_torn_header(log, 20);
   const std::size_t at = header + 3 * frame + 9;
   changed[at] = static_cast<char>(changed[at] ^ 1);
   EXPECT_FALSE(shown(changed));
 }
 
-// Seed 203096 of one node's simulator: the log's beginning without its end put old pages over newer ones.
-TEST_F(LogCheckOfACopiedLog, WhateverAPowerCutLeavesOfALogThatIsCutOffPutsNothingOldBack) {
+// Regression test (single-node simulator, seed 203096): replaying only the start of the WAL overwrote newer pages.
+TEST_F(CheckpointedLogCheck, PowerFailureDuringTruncationRestoresNoOldPages) {
   ASSERT_LT(shown(log.substr(0, log.size() / 2 / frame * frame + header)).value_or(revision), revision)
-      << "what the mark is for";
+      << "without the marker, a partial WAL restores old pages";
   const std::string marked = left_by_power_cut(1, [](sim::SimDisk& disk, io::File& file) {
     disk.fail({.call = sim::Call::truncate});
     EXPECT_FALSE(empty_log(file));
@@ -261,10 +263,10 @@ TEST_F(LogCheckOfACopiedLog, WhateverAPowerCutLeavesOfALogThatIsCutOffPutsNothin
   }
 }
 
-// Seed 674 of one node's simulator: a part of the next header took the mark's place while the truncation was not on the
-// disk yet, and the start was refused over what came back.
-TEST_F(LogCheckOfACopiedLog, NothingOfALogThatWasCutOffComesBackBehindTheNextHeader) {
-  const std::string begun = with_cut_header(log, 20).substr(0, 20);
+// Regression test (single-node simulator, seed 674): part of the next header replaced the marker before the truncation
+// was durable. The old frames reappeared and the store refused to start.
+TEST_F(CheckpointedLogCheck, TruncatedFramesDoNotReappearAfterTheNextHeader) {
+  const std::string begun = with_torn_header(log, 20).substr(0, 20);
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     const std::string left = left_by_power_cut(seed, [&begun](sim::SimDisk&, io::File& file) {
       EXPECT_TRUE(empty_log(file) && file.write(0, as_bytes(begun)));
@@ -274,21 +276,22 @@ TEST_F(LogCheckOfACopiedLog, NothingOfALogThatWasCutOffComesBackBehindTheNextHea
   }
 }
 
-// Seed 223149 of one node's simulator: a commit that failed lay behind the copied ones, and the start was refused.
-TEST_F(LogCheckOfACopiedLog, AMarkThatAnErrorCutIsAMark) {
+// Regression test (single-node simulator, seed 223149): a failed commit followed the checkpointed ones and the store
+// refused to start.
+TEST_F(CheckpointedLogCheck, PartlyWrittenMarkerIsRecognized) {
   const std::string mark = "hansa: nothing of this is needed";
   std::string failed = log.substr(log.size() - frame);
   failed[30] = static_cast<char>(failed[30] ^ 1);
   for (std::size_t length = 1; length <= mark.size(); ++length) {
     std::string cut = log + failed;
     cut.replace(0, length, mark, 0, length);
-    EXPECT_EQ(shown(cut), revision) << length << " bytes of the mark";
+    EXPECT_EQ(shown(cut), revision) << length << " bytes of the marker";
   }
 }
 
-TEST_F(LogCheck, AHeaderThatWasCutIsDamageIfTheLogWasNotCopied) {
+TEST_F(LogCheck, TornHeaderIsCorruptionIfTheLogWasNotCheckpointed) {
   for (std::size_t length = first_new + 1; length < 24; ++length) {
-    EXPECT_FALSE(shown(with_cut_header(log, length))) << length << " bytes of a new header";
+    EXPECT_FALSE(shown(with_torn_header(log, length))) << length << " bytes of a new header";
   }
 }
 

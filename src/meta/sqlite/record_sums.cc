@@ -12,7 +12,7 @@ void append_number(std::string& text, std::uint64_t number) {
   text.append(reinterpret_cast<const char*>(&number), sizeof number);
 }
 
-// With both lengths in front no two records have the same text.
+// The two length prefixes make the encoding unambiguous.
 std::string text_of(const KeyValue& record) {
   std::string text;
   append_number(text, record.key.size());
@@ -20,7 +20,7 @@ std::string text_of(const KeyValue& record) {
   append_number(text, record.mod);
   text += record.key;
   text += record.value;
-  text.append((8 - text.size() % 8) % 8, '\0');  // whole words
+  text.append((8 - text.size() % 8) % 8, '\0');  // Pad to whole words.
   return text;
 }
 

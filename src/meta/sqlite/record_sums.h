@@ -1,5 +1,6 @@
-// RecordSums: what two copies of the same records compare: 128-bit sums of the hashes of (key, mod, value) by first
-// path component, the same in whatever order the records came. Private to this room.
+// RecordSums computes checksums for comparing two copies of the same records. For each first path component of the
+// keys, it adds up 128-bit hashes of (key, mod, value). The result does not depend on the order of the records. Private
+// to this module.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +15,9 @@ namespace hansa::meta::sqlite {
 
 class RecordSums {
  public:
-  bool add(const KeyValue& record);                               // false: a leased key (alive/, task/), left out
-  std::vector<std::pair<std::string, std::string>> take() const;  // component, hexadecimal; in order
+  bool add(const KeyValue& record);  // Adds a record. Skips leased keys (alive/, task/) and returns false for them.
+  // Returns pairs of path component and hexadecimal sum, sorted by component.
+  std::vector<std::pair<std::string, std::string>> take() const;
 
  private:
   struct Sum {

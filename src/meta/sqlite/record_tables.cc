@@ -4,18 +4,18 @@ namespace hansa::meta::sqlite {
 namespace {
 
 constexpr std::int64_t database_format = 1;
-constexpr std::size_t fill_page = 500;  // records read at a time when a projection is filled
+constexpr std::size_t rebuild_page = 500;  // Records per read when a projection is rebuilt.
 
-// A database up to this size is looked through after an unclean end (tens of milliseconds); a larger one would make
-// the node late. The checksums of the pages watch over both.
+// After an unclean shutdown, a database up to this size is checked, which takes tens of milliseconds. Checking a larger
+// one would delay startup. Page checksums protect databases of any size.
 constexpr std::int64_t max_checked_pages = 16'384;
 
-// Records in key order, as change sets: what apply() sees in the life of a store, only without history.
-Result<void> fill(Connection& connection, Projection& projection, Revision revision) {
+// Passes all records to the projection as change sets, in key order.
+Result<void> rebuild(Connection& connection, Projection& projection, Revision revision) {
   HANSA_CHECK(projection.create(connection));
   std::string after;
   while (true) {
-    HANSA_TRY(auto page, records_after(connection, after, fill_page));
+    HANSA_TRY(auto page, records_after(connection, after, rebuild_page));
     if (page.empty()) return {};
     after = page.back().key;
     ChangeSet changes{.revision = revision, .changes = {}};
@@ -54,7 +54,7 @@ Result<void> check_structure(Connection& connection) {
   HANSA_TRY(auto read, connection.prepare("PRAGMA quick_check(1)"));
   HANSA_TRY(const bool row, read.step());
   if (row && read.column_text(0) == "ok") return {};
-  return make_error(ErrorCode::corrupt, "its structure is broken: " + std::string(read.column_text(0)));
+  return make_error(ErrorCode::corrupt, "the integrity check failed: " + std::string(read.column_text(0)));
 }
 
 Result<std::int64_t> get_meta(Connection& connection, std::string_view key) {
@@ -88,12 +88,13 @@ Result<void> prepare_projections(Connection& connection, std::span<Projection* c
     HANSA_TRY(const auto version, get_meta(connection, key));
     if (version == projection->schema_version()) continue;
     HANSA_CHECK(connection.execute("BEGIN IMMEDIATE"));
-    auto filled = fill(connection, *projection, revision);
-    if (filled) filled = set_meta(connection, key, projection->schema_version());
-    if (filled) filled = connection.execute("COMMIT");
-    if (filled) continue;
-    static_cast<void>(connection.execute("ROLLBACK").has_value());  // the error may have rolled back already
-    return std::move(filled).error().with_context("filling the tables of " + std::string(projection->name()));
+    auto rebuilt = rebuild(connection, *projection, revision);
+    if (rebuilt) rebuilt = set_meta(connection, key, projection->schema_version());
+    if (rebuilt) rebuilt = connection.execute("COMMIT");
+    if (rebuilt) continue;
+    static_cast<void>(connection.execute("ROLLBACK").has_value());  // The error may already have caused a rollback.
+    return std::move(rebuilt).error().with_context("failed to rebuild the tables of " +
+                                                   std::string(projection->name()));
   }
   return {};
 }

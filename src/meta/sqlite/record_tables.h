@@ -1,5 +1,5 @@
-// The tables that hold records, and the projections beside them: what a store and a replica of one have in common.
-// Private to this room; the caller's writer connection and, where it changes several things, the caller's transaction.
+// Table operations shared by Store and Replica. They use the caller's writer connection and, unless stated otherwise,
+// the caller's transaction. Private to this module.
 #pragma once
 
 #include <functional>
@@ -10,19 +10,22 @@
 
 namespace hansa::meta::sqlite {
 
-// `kv` and `meta`, if absent. unsupported: a newer version wrote them.
+// Creates the tables `kv` and `meta` in a transaction of its own if they are missing. Fails with ErrorCode::unsupported
+// if a newer version of Hansa wrote the database.
 Result<void> create_record_tables(Connection& connection, std::string_view path);
 
-// After an unclean end. corrupt: a database of moderate size was looked through and is broken.
+// Checks the database after an unclean shutdown, unless it is too large to check quickly. Fails with
+// ErrorCode::corrupt.
 Result<void> check_structure(Connection& connection);
 
+// Read and write integers in the table `meta`. A missing key reads as 0.
 Result<std::int64_t> get_meta(Connection& connection, std::string_view key);
 Result<void> set_meta(Connection& connection, std::string_view key, std::int64_t value);
 
-// Fills projections that are new here from all records, each in a transaction of its own.
+// Rebuilds the projections that are new or have a new schema version, each in its own transaction.
 Result<void> prepare_projections(Connection& connection, std::span<Projection* const> projections, Revision revision);
 
-// Records after `after` in key order, at most `limit`.
+// Returns at most `limit` records with keys greater than `after`, in key order.
 Result<std::vector<KeyValue>> records_after(Connection& connection, std::string_view after, std::size_t limit);
 
 }  // namespace hansa::meta::sqlite

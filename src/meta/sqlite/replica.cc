@@ -3,20 +3,20 @@
 #include <algorithm>
 #include <map>
 
+#include "base/mutex.h"
 #include "meta/sqlite/record_sums.h"
 #include "meta/sqlite/record_tables.h"
 #include "meta/sqlite/view_file.h"
-#include "base/mutex.h"
 
 namespace hansa::meta::sqlite {
 namespace {
 
-constexpr std::size_t sums_page = 1000;  // records read at a time
-constexpr std::size_t stray_page = 500;  // records compared at a time while loading
+constexpr std::size_t sums_page = 1000;    // Records per read when computing checksums.
+constexpr std::size_t compare_page = 500;  // Records per read when comparing during a load.
 constexpr std::string_view origin_table =
     "CREATE TABLE IF NOT EXISTS origin(one INTEGER PRIMARY KEY CHECK(one=1), name TEXT NOT NULL);";
 
-// Of a value that is compared and not kept.
+// Hashes a value that is needed only for comparison.
 std::string fingerprint(const std::string& value) {
   return std::to_string(std::hash<std::string>{}(value));
 }
@@ -51,12 +51,13 @@ class RealReplica final : public Replica {
     return options;
   }
   Result<void> connect(bool check);
-  Result<void> ensure();
-  // `work` in one transaction; after any error the connection is given up, so that nothing half-done is built upon.
+  Result<void> ensure_connected();
+  // Runs `work` in one transaction. Any error closes the connection, so that no partial state is reused.
   template <class Work>
   Result<void> transaction(Work work);
-  // After an error. A damaged file is put aside, if nobody reads it now; else at the next use.
-  void give_up_connection(const Error& error);
+  // Closes the connection after an error. A corrupt file is quarantined now if it has no readers, or else at the next
+  // use.
+  void close_after_error(const Error& error);
   Result<void> write(const ChangeSet& changes);
   Result<void> write_origin(const std::string& origin);
   Result<void> publish();
@@ -72,24 +73,25 @@ class RealReplica final : public Replica {
   std::vector<Projection*> projections_;
   std::unique_ptr<RealConnection> connection_;
   mutable Mutex mutex_;
-  ReplicaPosition position_;
-  bool loading_ = false;          // the connection's transaction is a load's
-  std::size_t load_records_ = 0;  // in that transaction
-  std::string load_after_;        // keys up to it are loaded
-  ChangeSet load_changes_;        // what the load changed since its last part
-  bool untold_ = false;           // a part was committed, by this load or by one that broke off
+  ReplicaPosition position_ HANSA_GUARDED_BY(mutex_);
+  bool loading_ = false;          // The open transaction belongs to a load.
+  std::size_t load_records_ = 0;  // The number of records changed in that transaction.
+  std::string load_after_;        // Keys up to this one have been loaded.
+  ChangeSet load_changes_;        // The changes since the last partial commit.
+  // This load or an abandoned one has committed changes that listeners have not received.
+  bool has_unreported_changes_ = false;
 };
 
 Result<void> RealReplica::open() {
   HANSA_TRY(const bool unclean, file_.open());
-  if (unclean) log_.debug("the view was not closed; its log is read again");
+  if (unclean) log_.debug("the view was not closed cleanly; replaying its write-ahead log");
   auto ready = connect(unclean);
-  const auto senseless = [](ErrorCode code) { return code == ErrorCode::corrupt || code == ErrorCode::unsupported; };
-  if (ready || !senseless(ready.error().code)) return ready;
-  log_.warn("the view cannot be used", {{"error", ready.error().message}});
-  HANSA_CHECK(file_.put_aside());
+  const auto is_unusable = [](ErrorCode code) { return code == ErrorCode::corrupt || code == ErrorCode::unsupported; };
+  if (ready || !is_unusable(ready.error().code)) return ready;
+  log_.warn("failed to open this node's view of the metadata; replacing it", {{"error", ready.error().message}});
+  HANSA_CHECK(file_.quarantine());
   HANSA_CHECK(connect(false));
-  file_.set_whole();  // nobody has seen more
+  file_.set_complete();  // No reader has seen the old contents, so the empty file may be read.
   return {};
 }
 
@@ -107,37 +109,38 @@ Result<void> RealReplica::connect(bool check) {
   return ready;
 }
 
-Result<void> RealReplica::ensure() {
+Result<void> RealReplica::ensure_connected() {
   abandon_load();
   if (file_.damaged()) {
     connection_.reset();
-    HANSA_CHECK(file_.put_aside());
+    HANSA_CHECK(file_.quarantine());
   }
   return connection_ ? Result<void>{} : connect(false);
 }
 
-void RealReplica::give_up_connection(const Error& error) {
-  static_cast<void>(connection_->execute("ROLLBACK").has_value());  // the error may have rolled back already
+void RealReplica::close_after_error(const Error& error) {
+  static_cast<void>(connection_->execute("ROLLBACK").has_value());  // The error may already have caused a rollback.
   connection_.reset();
   if (error.code != ErrorCode::corrupt) return;
   file_.note_damage();
-  auto begun = file_.put_aside();
+  auto begun = file_.quarantine();
   if (begun) begun = connect(false);
-  if (!begun) log_.warn("the damaged view is put aside later", {{"error", begun.error().message}});
+  if (!begun)
+    log_.warn("failed to quarantine the corrupt view; retrying at its next use", {{"error", begun.error().message}});
 }
 
 template <class Work>
 Result<void> RealReplica::transaction(Work work) {
-  HANSA_CHECK(ensure());
+  HANSA_CHECK(ensure_connected());
   auto done = connection_->run("BEGIN IMMEDIATE");
   if (done) done = work();
   if (done) done = connection_->run("COMMIT");
   if (done) done = publish();
-  if (!done) give_up_connection(done.error());
+  if (!done) close_after_error(done.error());
   return done;
 }
 
-// Reads back what the last transaction left.
+// Updates position_ from the committed state.
 Result<void> RealReplica::publish() {
   ReplicaPosition now;
   HANSA_TRY(const auto revision, get_meta(*connection_, "revision"));
@@ -178,8 +181,8 @@ Result<void> RealReplica::write(const ChangeSet& changes) {
 }
 
 Result<void> RealReplica::apply(std::span<const ChangeSet> changes) {
-  HANSA_CHECK(ensure());
-  if (!file_.whole()) return make_error(ErrorCode::unavailable, "the view begins anew: it must be loaded first");
+  HANSA_CHECK(ensure_connected());
+  if (!file_.complete()) return make_error(ErrorCode::unavailable, "the view was reset and has not been reloaded yet");
   const Revision from = position().revision;
   const auto is_new = [from](const ChangeSet& set) { return set.revision > from; };
   if (std::ranges::none_of(changes, is_new)) return {};
@@ -194,16 +197,16 @@ Result<void> RealReplica::apply(std::span<const ChangeSet> changes) {
   });
 }
 
-// ---- loading anew -----------------------------------------------------------------------------------------------
+// ---- reloading --------------------------------------------------------------------------------------------------
 
 Result<void> RealReplica::begin_load() {
-  HANSA_CHECK(ensure());
+  HANSA_CHECK(ensure_connected());
   load_after_.clear();
   load_changes_ = {};
   load_records_ = 0;
   auto begun = connection_->run("BEGIN IMMEDIATE");
   if (!begun) {
-    give_up_connection(begun.error());
+    close_after_error(begun.error());
     return begun;
   }
   loading_ = true;
@@ -218,31 +221,32 @@ void RealReplica::abandon_load() {
 
 template <class Work>
 Result<void> RealReplica::load_step(Work work) {
-  if (!loading_) return make_error(ErrorCode::conflict, "no load of the view is under way: begin it again");
+  if (!loading_) return make_error(ErrorCode::conflict, "no load of the view is in progress; start it again");
   auto done = work();
   if (done) return done;
   loading_ = false;
-  give_up_connection(done.error());
+  close_after_error(done.error());
   return done;
 }
 
-// What is loaded so far is committed; until the load ends, the file has no origin, so that a process which begins with
-// it loads anew.
+// Commits the part loaded so far. It also clears the origin, so that a process that opens the file after a crash
+// reloads it.
 Result<void> RealReplica::split_load() {
   HANSA_CHECK(connection_->execute("DELETE FROM origin;COMMIT;"));
   load_changes_ = {};
-  untold_ = true;
+  has_unreported_changes_ = true;
   HANSA_CHECK(publish());
   load_records_ = 0;
   return connection_->run("BEGIN IMMEDIATE");
 }
 
-// Records of the file after load_after_, up to `to` (all of them if `last`).
+// Returns the stored records in (load_after_, to], or all remaining ones if `last` is set. Values are replaced by their
+// fingerprints.
 Result<std::vector<KeyValue>> RealReplica::existing(const std::string& to, bool last) {
   std::vector<KeyValue> out;
   std::string after = load_after_;
   while (true) {
-    HANSA_TRY(auto page, records_after(*connection_, after, stray_page));
+    HANSA_TRY(auto page, records_after(*connection_, after, compare_page));
     if (page.empty()) return out;
     after = page.back().key;
     for (auto& record : page) {
@@ -257,12 +261,12 @@ Result<void> RealReplica::merge(std::span<const KeyValue> page, bool last) {
   HANSA_TRY(const auto old, existing(page.empty() ? std::string() : page.back().key, last));
   std::map<std::string_view, const KeyValue*> before;
   for (const auto& record : old) before.emplace(record.key, &record);
-  // Later than all that the old state shows, though the end of the load is not known here.
+  // The final revision is not known yet, so use one that is later than the old state.
   ChangeSet changes{.revision = position().revision + 1, .changes = {}};
   for (const auto& record : page) {
     changes.revision = std::max(changes.revision, record.mod);
     const auto known = before.find(record.key);
-    // After a restore another history may have reached the same revision.
+    // Compare values too, because after a restore another history may have reached the same revision.
     const bool same =
         known != before.end() && known->second->mod == record.mod && known->second->value == fingerprint(record.value);
     if (!same) changes.changes.push_back({.now = record, .deleted = false});
@@ -286,7 +290,7 @@ Result<void> RealReplica::load(std::span<const KeyValue> page) {
   if (page.empty()) return {};
   return load_step([&]() -> Result<void> {
     const bool ordered = std::ranges::is_sorted(page, {}, &KeyValue::key) && page.front().key > load_after_;
-    if (!ordered) return make_error(ErrorCode::invalid, "pages of a load come in key order");
+    if (!ordered) return make_error(ErrorCode::invalid, "the pages of a load must be in key order");
     HANSA_CHECK(merge(page, false));
     load_after_ = page.back().key;
     return load_records_ >= load_transaction_limit ? split_load() : Result<void>{};
@@ -303,12 +307,12 @@ Result<ChangeSet> RealReplica::finish_load(Revision revision, std::string origin
     return publish();
   }));
   loading_ = false;
-  file_.set_whole();
-  ChangeSet told = std::exchange(load_changes_, {});
-  told.revision = revision;
-  told.more = std::exchange(untold_, false);
-  if (told.more) told.changes.clear();
-  return told;
+  file_.set_complete();
+  ChangeSet result = std::exchange(load_changes_, {});
+  result.revision = revision;
+  result.more = std::exchange(has_unreported_changes_, false);
+  if (result.more) result.changes.clear();
+  return result;
 }
 
 Result<void> RealReplica::write_origin(const std::string& origin) {
@@ -332,7 +336,7 @@ Result<void> RealReplica::discard() {
 
 Result<ReplicaSums> RealReplica::sums(const SumRange& range) {
   RecordSums sums;
-  // One transaction, so that all is of one revision; the caller paces how often and how much.
+  // One transaction keeps all records at one revision. The caller limits how often and how much is read.
   HANSA_TRY(auto view, file_.read());
   std::string after = range.after;
   std::size_t count = 0;
@@ -353,7 +357,7 @@ Result<ReplicaSums> RealReplica::sums(const SumRange& range) {
 
 void Replica::remove_files(io::Disk& disk, const std::string& path) {
   for (const char* part : {"", "-wal", "-shm"}) {
-    static_cast<void>(disk.remove(path + part).has_value());  // mostly not there
+    static_cast<void>(disk.remove(path + part).has_value());  // Usually the file does not exist.
   }
 }
 

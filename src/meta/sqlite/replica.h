@@ -1,8 +1,10 @@
-// Replica: a copy of a metadata store that lives elsewhere, in one SQLite file: the same records and projections as
-// sqlite::Store, but written by the store's feed instead of by commits. synchronous=NORMAL: what power loss takes is
-// fed again. One change set is never split over two transactions.
+// Replica is a local copy of a remote metadata store in one SQLite file. It is the view of a cluster node. It has the
+// same records and projections as sqlite::Store, but is written from the remote store's change sets. It uses
+// synchronous=NORMAL, because changes lost in a power failure are received again. A change set is never split across
+// transactions.
 //
-// Thread rule: apply, load and discard from one thread at a time; position() and read() from any.
+// Thread safety: call the writing methods from one thread at a time. position() and read() may be called from any
+// thread.
 #pragma once
 
 #include <limits>
@@ -18,65 +20,73 @@
 namespace hansa::meta::sqlite {
 
 struct ReplicaPosition {
-  Revision revision = 0;           // everything up to it is applied
-  std::uint64_t head_version = 0;  // of the key `head`, as applied
+  Revision revision = 0;           // All changes up to this revision have been applied.
+  std::uint64_t head_version = 0;  // The version of the key `head`.
   std::string head_operation;
-  std::string origin;  // identity of the store that it copies (cluster id and nonce); empty: a new file
+  std::string origin;  // Identifies the remote store (its etcd cluster id). Empty for a new or partly loaded file.
 };
 
-// Records with keys in (after, to]; without `to`, all after `after`. At most `limit` of them, leased keys not counted.
+// Selects at most `limit` records with keys in (after, to]. An empty `to` means no upper bound. Leased keys do not
+// count.
 struct SumRange {
   std::string after;
   std::string to;
   std::size_t limit = std::numeric_limits<std::size_t>::max();
 };
 
-// 128-bit sums over the records of each first path component, in order, hexadecimal.
+// The hexadecimal 128-bit checksum of the records under each first path component, sorted by component.
 struct ReplicaSums {
-  Revision revision = 0;  // of what was read
-  std::string last;       // the key at which the limit was reached; empty: it was not
+  Revision revision = 0;  // The revision that was read.
+  std::string last;       // The key at which the limit was reached, or empty if it was not.
   std::vector<std::pair<std::string, std::string>> sums;
 };
 
-// Changed records in one transaction of a load, and as many as listeners are told of.
+// A load commits a transaction after this many changed records. It then no longer reports individual changes to
+// listeners.
 inline constexpr std::size_t load_transaction_limit = 50'000;
 
-// A file that cannot be understood is put aside (<path>.damaged) and begun anew, for it is only a copy: when it is
-// opened, or when a read or write meets the damage (and then as soon as nobody reads it). The position is then that of
-// a new file, and read() and apply() are unavailable until it has been loaded.
+// Because a replica is only a copy, a corrupt or unsupported file is renamed to <path>.damaged and replaced by an empty
+// one. This happens on open, or after a read or write finds corruption and the last reader has finished. The position
+// is then reset, and read() and apply() fail with ErrorCode::unavailable until the replica has been loaded.
 class Replica {
  public:
   virtual ~Replica() = default;
-  // Opens or makes the file.
+  // Opens the file, creating it if necessary.
   static Result<std::unique_ptr<Replica>> open(io::Disk& disk, io::Clock& clock, Logger& log, DatabaseOptions options,
                                                std::vector<Projection*> projections);
 
-  // Removes the file of a replica that is closed, with what SQLite keeps beside it. What cannot be removed stays: the
-  // next copy begins with the same.
+  // Removes the file of a closed replica and SQLite's auxiliary files. Errors are ignored, because the next copy starts
+  // by removing the same files.
   static void remove_files(io::Disk& disk, const std::string& path);
 
   virtual ReplicaPosition position() const = 0;
   virtual Result<std::unique_ptr<ReadTransaction>> read() = 0;
 
-  // Applies change sets in order, all in one transaction; those at or before the position are skipped. The position is
-  // published after COMMIT. A change set without `head` (leases that ended) moves the revision only.
+  // Applies change sets in order, in one transaction. Skips those at or before the current position. position() changes
+  // after the COMMIT. A change set without `head` (a lease expiry) advances the revision but not the head version.
   virtual Result<void> apply(std::span<const ChangeSet> changes) = 0;
 
-  // Loading anew: begin_load, then pages of records in key order, then finish_load, which removes what no page named
-  // and moves the position. Readers see the old state until finish_load; or, past load_transaction_limit changes,
-  // states between, so the owner must not answer from it meanwhile: the file then has no origin until the end, so that
-  // who opens it after a crash knows. Any other writing call abandons a load. Projections learn that history was lost.
-  // Returns what changed, for listeners; past that limit, or after a load that broke off behind it, only that more did.
+  // To reload the replica, call begin_load(), then load() with pages of records in key order, then finish_load().
+  // Records that appear in no page are removed, and projections get a history_lost() call. Any other write abandons the
+  // load.
+  //
+  // Readers see the old state until finish_load(), unless more than load_transaction_limit records change. In that case
+  // they see intermediate states, so the owner must not serve reads during a load. The origin stays empty until the
+  // end, so a partial load can be recognized after a crash.
+  //
+  // finish_load() returns the changes for listeners. If this load or an abandoned one exceeded the limit, it returns
+  // only ChangeSet::more.
   virtual Result<void> begin_load() = 0;
   virtual Result<void> load(std::span<const KeyValue> page) = 0;
   virtual Result<ChangeSet> finish_load(Revision revision, std::string origin) = 0;
 
-  // Removes every record (the store went back in time, or is another one).
+  // Removes all records. Used when the remote store was rolled back or replaced.
   virtual Result<void> discard() = 0;
   virtual Result<void> set_origin(std::string origin) = 0;
-  // SQLite backup into a new file (exists: it is there), while others read and write this one. It opens as a replica.
+  // Copies the replica to a new file that can itself be opened as a replica. Reads and writes may continue meanwhile.
+  // Fails with ErrorCode::exists if `path` exists.
   virtual Result<void> copy_to(const std::string& path) = 0;
-  // See etcd::ViewSums; leased keys (alive/, task/) are left out.
+  // Computes checksums of a key range (see etcd::ViewSums). Skips leased keys (alive/, task/).
   virtual Result<ReplicaSums> sums(const SumRange& range) = 0;
 };
 

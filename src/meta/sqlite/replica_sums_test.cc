@@ -1,4 +1,4 @@
-// Sums over parts of a replica.
+// Tests checksums over key ranges of a replica.
 #include <gtest/gtest.h>
 
 #include "meta/sqlite/replica.h"
@@ -7,8 +7,8 @@
 namespace hansa::meta::sqlite {
 namespace {
 
-std::unique_ptr<Replica> holding(sim::SimHarness& harness, Logger& log, const std::string& name,
-                                 const std::vector<std::string>& keys) {
+std::unique_ptr<Replica> replica_with(sim::SimHarness& harness, Logger& log, const std::string& name,
+                                      const std::vector<std::string>& keys) {
   DatabaseOptions options;
   options.path = harness.directory() + "/" + name;
   auto replica = Replica::open(harness.disk(), harness.clock(), log, options, {}).value();
@@ -20,12 +20,12 @@ std::unique_ptr<Replica> holding(sim::SimHarness& harness, Logger& log, const st
   return replica;
 }
 
-// The end of a lease moves no version of `head`, so that views which are compared may differ in it.
-TEST(ReplicaSums, OfAPartAreOfTheSameRecordsWhateverLeasedKeysLieBetween) {
+// A lease expiry does not change the version of `head`, so views at the same version may have different leased keys.
+TEST(ReplicaSums, LeasedKeysDoNotAffectRangesOrSums) {
   sim::SimHarness harness;
   NullLogger log;
-  const auto one = holding(harness, log, "one.db", {"a", "alive/n", "b", "c", "tag/a", "tag/b", "task/t"});
-  const auto other = holding(harness, log, "other.db", {"a", "b", "c", "tag/a", "tag/b"});
+  const auto one = replica_with(harness, log, "one.db", {"a", "alive/n", "b", "c", "tag/a", "tag/b", "task/t"});
+  const auto other = replica_with(harness, log, "other.db", {"a", "b", "c", "tag/a", "tag/b"});
   std::string after;
   for (const std::string last : {"b", "tag/a", ""}) {
     const auto mine = one->sums({.after = after, .to = {}, .limit = 2}).value();
@@ -36,10 +36,10 @@ TEST(ReplicaSums, OfAPartAreOfTheSameRecordsWhateverLeasedKeysLieBetween) {
   }
 }
 
-TEST(ReplicaSums, OfAPartLeaveOutItsFirstKeyAndEndWithItsLast) {
+TEST(ReplicaSums, RangeExcludesLowerBoundAndIncludesUpperBound) {
   sim::SimHarness harness;
   NullLogger log;
-  const auto replica = holding(harness, log, "one.db", {"a", "b", "c", "d"});
+  const auto replica = replica_with(harness, log, "one.db", {"a", "b", "c", "d"});
   std::vector<std::string> parts;
   for (const auto& [part, sum] : replica->sums({.after = "a", .to = "c"}).value().sums) parts.push_back(part);
   EXPECT_EQ(parts, (std::vector<std::string>{"b", "c"}));

@@ -1,4 +1,4 @@
-// Replicas on a real disk and a simulated one: what was fed is there, also after power cuts and damage.
+// Tests Replica on a real and a simulated disk, including power failures and corruption.
 #include "meta/sqlite/replica.h"
 
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@
 namespace hansa::meta::sqlite {
 namespace {
 
-// A table that repeats the records, and remembers when history was lost.
+// A projection that copies the records and records calls of history_lost().
 class Mirror final : public Projection {
  public:
   explicit Mirror(int version = 1) : version_(version) {}
@@ -48,7 +48,7 @@ class Mirror final : public Projection {
 
 using Records = std::map<std::string, std::string>;
 
-// A store that only makes change sets.
+// A fake remote store that generates change sets.
 class Origin {
  public:
   ChangeSet change(const std::vector<std::pair<std::string, std::string>>& puts,
@@ -110,30 +110,30 @@ class ReplicaTest : public ::testing::Test {
     const auto applied = replica->apply(sets);
     ASSERT_TRUE(applied) << describe(applied.error());
   }
-  static Records shown(Replica& of) {
+  static Records shown(Replica& subject) {
     Records out;
-    const auto view = of.read().value();
+    const auto view = subject.read().value();
     const auto records = view->range("", "", 1'000'000).value();
     for (const auto& record : records) {
       out[record.key] = record.value + "@" + std::to_string(record.mod);
     }
     return out;
   }
-  static Records mirrored(Replica& of) {
+  static Records mirrored(Replica& subject) {
     Records out;
-    const auto view = of.read().value();
+    const auto view = subject.read().value();
     auto rows = view->connection().prepare("SELECT k,v FROM mirror").value();
     while (rows.step().value()) out[std::string(rows.column_text(0))] = as_text(rows.column_blob(1));
     return out;
   }
-  void expect_truth(Replica& of) {
-    EXPECT_TRUE(shown(of) == origin.values());
+  void expect_matches_origin(Replica& subject) {
+    EXPECT_TRUE(shown(subject) == origin.values());
     Records values;
     for (const auto& [key, record] : origin.records) values[key] = record.value;
-    EXPECT_TRUE(mirrored(of) == values);
-    EXPECT_EQ(of.position().revision, origin.revision);
-    EXPECT_EQ(of.read().value()->revision(), origin.revision);
-    EXPECT_EQ(of.position().head_version, origin.records.contains("head") ? origin.records["head"].version : 0);
+    EXPECT_TRUE(mirrored(subject) == values);
+    EXPECT_EQ(subject.position().revision, origin.revision);
+    EXPECT_EQ(subject.read().value()->revision(), origin.revision);
+    EXPECT_EQ(subject.position().head_version, origin.records.contains("head") ? origin.records["head"].version : 0);
   }
   Result<ChangeSet> load_all(std::size_t page) {
     HANSA_CHECK(replica->begin_load());
@@ -153,12 +153,12 @@ class ReplicaTest : public ::testing::Test {
 using Harnesses = ::testing::Types<sim::RealHarness, sim::SimHarness>;
 TYPED_TEST_SUITE(ReplicaTest, Harnesses);
 
-TYPED_TEST(ReplicaTest, ShowsWhatItWasFedWithTheRevisionsOfItsOrigin) {
+TYPED_TEST(ReplicaTest, AppliesChangeSetsWithTheirOriginalRevisions) {
   EXPECT_EQ(this->replica->position().revision, 0U);
   EXPECT_EQ(this->replica->position().origin, "");
   this->apply({this->origin.change({{"a", "1"}, {"b", "1"}})});
   this->apply({this->origin.change({{"a", "2"}}), this->origin.change({{"c", "3"}}, {"b"})});
-  this->expect_truth(*this->replica);
+  this->expect_matches_origin(*this->replica);
   const auto a = this->replica->read().value()->get("a").value();
   EXPECT_EQ(a->create, 11U);
   EXPECT_EQ(a->mod, 12U);
@@ -166,16 +166,16 @@ TYPED_TEST(ReplicaTest, ShowsWhatItWasFedWithTheRevisionsOfItsOrigin) {
   EXPECT_EQ(this->replica->position().head_operation, "op13");
 }
 
-TYPED_TEST(ReplicaTest, BeginsAgainAtItsPosition) {
+TYPED_TEST(ReplicaTest, ResumesAtItsPositionAfterReopen) {
   this->apply({this->origin.change({{"a", "1"}})});
   ASSERT_TRUE(this->replica->set_origin("12345678"));
   this->reopen();
   EXPECT_EQ(this->replica->position().origin, "12345678");
   EXPECT_EQ(this->replica->position().head_operation, "op11");
-  this->expect_truth(*this->replica);
+  this->expect_matches_origin(*this->replica);
 }
 
-TYPED_TEST(ReplicaTest, SkipsWhatItHas) {
+TYPED_TEST(ReplicaTest, SkipsChangeSetsAlreadyApplied) {
   const auto first = this->origin.change({{"a", "1"}});
   const auto second = this->origin.change({{"a", "2"}});
   this->apply({first, second});
@@ -183,7 +183,7 @@ TYPED_TEST(ReplicaTest, SkipsWhatItHas) {
   this->apply({first});
   this->apply({first, second, this->origin.change({{"a", "3"}})});
   EXPECT_EQ(this->mirror.applied, applied + 2) << "a and head, once";
-  this->expect_truth(*this->replica);
+  this->expect_matches_origin(*this->replica);
 }
 
 TYPED_TEST(ReplicaTest, AChangeSetWithoutHeadMovesTheRevisionOnly) {
@@ -195,7 +195,7 @@ TYPED_TEST(ReplicaTest, AChangeSetWithoutHeadMovesTheRevisionOnly) {
   this->apply({expired});
   EXPECT_EQ(this->replica->position().head_version, before.head_version);
   EXPECT_EQ(this->replica->position().revision, before.revision + 1);
-  this->expect_truth(*this->replica);
+  this->expect_matches_origin(*this->replica);
 }
 
 TYPED_TEST(ReplicaTest, SeveralChangeSetsTakeEffectTogetherOrNotAtAll) {
@@ -232,12 +232,12 @@ TYPED_TEST(ReplicaTest, LoadingChangesOnlyWhatDiffersAndRemovesWhatIsGone) {
   EXPECT_TRUE(std::ranges::is_sorted(changes->changes, {}, [](const Change& one) { return one.now.key; }));
   EXPECT_EQ(changes->revision, this->origin.revision);
   EXPECT_EQ(this->mirror.applied, applied + 7);
-  EXPECT_GT(this->mirror.lowest_revision, before) << "what compares revisions sees that something happened";
+  EXPECT_GT(this->mirror.lowest_revision, before) << "projections must see a revision later than the old state";
   EXPECT_EQ(this->mirror.lost_at, this->origin.revision);
   EXPECT_EQ(this->replica->position().origin, "origin");
-  this->expect_truth(*this->replica);
+  this->expect_matches_origin(*this->replica);
   this->apply({this->origin.change({{"k1", "newer"}})});
-  this->expect_truth(*this->replica);
+  this->expect_matches_origin(*this->replica);
 }
 
 TYPED_TEST(ReplicaTest, ReadersSeeTheOldStateUntilALoadEndsAndAnAbandonedOneLeavesNothing) {
@@ -249,8 +249,8 @@ TYPED_TEST(ReplicaTest, ReadersSeeTheOldStateUntilALoadEndsAndAnAbandonedOneLeav
   ASSERT_TRUE(this->replica->load(records));
   EXPECT_EQ(this->shown(*this->replica), before);
   EXPECT_EQ(this->replica->position().revision, 11U);
-  this->apply({later});  // ends the load
-  this->expect_truth(*this->replica);
+  this->apply({later});  // Abandons the load.
+  this->expect_matches_origin(*this->replica);
   EXPECT_EQ(this->replica->load(records).error().code, ErrorCode::conflict);
   EXPECT_EQ(this->replica->finish_load(12, "origin").error().code, ErrorCode::conflict);
   ASSERT_TRUE(this->replica->begin_load());
@@ -258,7 +258,7 @@ TYPED_TEST(ReplicaTest, ReadersSeeTheOldStateUntilALoadEndsAndAnAbandonedOneLeav
   EXPECT_EQ(this->replica->load(records).error().code, ErrorCode::invalid) << "pages come in order";
 }
 
-TYPED_TEST(ReplicaTest, ALargeLoadIsDividedAndAFileThatHasPartOfItHasNoOrigin) {
+TYPED_TEST(ReplicaTest, LargeLoadIsSplitAndPartialFileHasNoOrigin) {
   this->apply({this->origin.change({{"a", "1"}})});
   ASSERT_TRUE(this->replica->set_origin("origin"));
   for (std::size_t i = 0; i < load_transaction_limit + 10; ++i) {
@@ -276,7 +276,7 @@ TYPED_TEST(ReplicaTest, ALargeLoadIsDividedAndAFileThatHasPartOfItHasNoOrigin) {
   EXPECT_EQ(this->shown(*this->replica).size(), records.size());
 }
 
-TYPED_TEST(ReplicaTest, OfALargeLoadItIsOnlyToldThatMuchChangedAlsoWhenItBrokeOff) {
+TYPED_TEST(ReplicaTest, LargeLoadReportsIncompleteChangesEvenAfterAbandonment) {
   this->apply({this->origin.change({{"a", "1"}})});
   ASSERT_TRUE(this->replica->set_origin("origin"));
   for (std::size_t i = 0; i < load_transaction_limit + 10; ++i) {
@@ -287,24 +287,24 @@ TYPED_TEST(ReplicaTest, OfALargeLoadItIsOnlyToldThatMuchChangedAlsoWhenItBrokeOf
   ASSERT_TRUE(this->replica->begin_load());
   const auto records = this->origin.all();
   ASSERT_TRUE(this->replica->load(std::span(records).first(load_transaction_limit + 5)));
-  // The rest cannot be had. The next load finds a few changes only, but nobody was told of the others.
+  // Abandon the load. The next one finds only a few changes, but the earlier ones were never reported.
   ASSERT_TRUE(this->replica->begin_load());
   ASSERT_TRUE(this->replica->load(records));
-  auto told = this->replica->finish_load(13, "origin");
-  ASSERT_TRUE(told);
-  EXPECT_TRUE(told->more);
-  EXPECT_EQ(told->revision, 13);
-  EXPECT_TRUE(told->changes.empty()) << "as many as that are not kept in memory";
+  auto reported = this->replica->finish_load(13, "origin");
+  ASSERT_TRUE(reported);
+  EXPECT_TRUE(reported->more);
+  EXPECT_EQ(reported->revision, 13);
+  EXPECT_TRUE(reported->changes.empty()) << "a change set this large must not be kept in memory";
 
   this->origin.records["a"].value = "2";
   this->origin.records["a"].mod = 14;
   ASSERT_TRUE(this->replica->begin_load());
   ASSERT_TRUE(this->replica->load(this->origin.all()));
-  told = this->replica->finish_load(14, "origin");
-  ASSERT_TRUE(told);
-  EXPECT_FALSE(told->more);
-  ASSERT_EQ(told->changes.size(), 1U);
-  EXPECT_EQ(told->changes.front().now.value, "2");
+  reported = this->replica->finish_load(14, "origin");
+  ASSERT_TRUE(reported);
+  EXPECT_FALSE(reported->more);
+  ASSERT_EQ(reported->changes.size(), 1U);
+  EXPECT_EQ(reported->changes.front().now.value, "2");
 }
 
 TYPED_TEST(ReplicaTest, DiscardingLeavesNothing) {
@@ -320,7 +320,7 @@ TYPED_TEST(ReplicaTest, DiscardingLeavesNothing) {
   EXPECT_EQ(position.origin, "");
 }
 
-TYPED_TEST(ReplicaTest, ACopyIsOfOneRevisionThoughWritesGoOnAndOpensAsAReplica) {
+TYPED_TEST(ReplicaTest, CopyIsConsistentAndOpensAsAReplica) {
   for (int i = 0; i < 60; ++i) {
     this->apply({this->origin.change({{"k" + std::to_string(i), std::string(3000, 'x')}})});
   }
@@ -333,16 +333,16 @@ TYPED_TEST(ReplicaTest, ACopyIsOfOneRevisionThoughWritesGoOnAndOpensAsAReplica) 
     const auto opened = this->open(copy);
     ASSERT_TRUE(opened);
     EXPECT_EQ(opened->position().origin, "origin");
-    this->expect_truth(*opened);
+    this->expect_matches_origin(*opened);
     const std::vector<ChangeSet> next{this->origin.change({{"k1", "later"}})};
     ASSERT_TRUE(opened->apply(next));
-    this->expect_truth(*opened);
+    this->expect_matches_origin(*opened);
     this->apply(next);
   }
-  this->expect_truth(*this->replica);
+  this->expect_matches_origin(*this->replica);
 }
 
-TYPED_TEST(ReplicaTest, SumsAreEqualExactlyWhereTheRecordsAre) {
+TYPED_TEST(ReplicaTest, SumsDifferExactlyWhereRecordsDiffer) {
   const std::string other_path = this->harness.directory() + "/other.db";
   const auto other = this->open(other_path);
   const auto first = this->origin.change({{"tag/a", "1"}, {"link/a", "1"}, {"layout", "1"}});
@@ -355,7 +355,7 @@ TYPED_TEST(ReplicaTest, SumsAreEqualExactlyWhereTheRecordsAre) {
   EXPECT_EQ(other->sums({}).value().sums, sums);
   std::vector<std::string> parts;
   for (const auto& [part, sum] : sums) parts.push_back(part);
-  EXPECT_EQ(parts, (std::vector<std::string>{"head", "layout", "link", "tag"})) << "leased keys are left out";
+  EXPECT_EQ(parts, (std::vector<std::string>{"head", "layout", "link", "tag"})) << "leased keys are skipped";
   EXPECT_EQ(sums[0].second.size(), 32U);
   for (const char* what : {"value", "mod", "key", "length"}) {
     auto changed = this->origin.all();
@@ -376,9 +376,9 @@ TYPED_TEST(ReplicaTest, SumsAreEqualExactlyWhereTheRecordsAre) {
   }
 }
 
-// ---- accidents --------------------------------------------------------------------------------------------------
+// ---- disk faults ------------------------------------------------------------------------------------------------
 
-class ReplicaAccident : public ReplicaTest<sim::SimHarness> {
+class ReplicaFaultTest : public ReplicaTest<sim::SimHarness> {
  protected:
   sim::SimDisk& disk() { return static_cast<sim::SimDisk&>(harness.disk()); }
   void damage(const std::string& file) {
@@ -395,7 +395,7 @@ class ReplicaAccident : public ReplicaTest<sim::SimHarness> {
   }
 };
 
-TEST_F(ReplicaAccident, AfterAPowerCutItStandsAtAnEarlierRevisionAndTheFeedBringsItBack) {
+TEST_F(ReplicaFaultTest, PowerFailureLeavesEarlierRevisionThatCanCatchUp) {
   ASSERT_TRUE(disk().sync_directory(harness.directory()));
   const auto sets = history(60);
   for (std::size_t i = 0; i < sets.size(); ++i) {
@@ -411,12 +411,12 @@ TEST_F(ReplicaAccident, AfterAPowerCutItStandsAtAnEarlierRevisionAndTheFeedBring
     apply({sets.begin(), sets.begin() + static_cast<std::ptrdiff_t>(i) + 1});
     EXPECT_EQ(replica->position().revision, sets[i].revision);
   }
-  expect_truth(*replica);
+  expect_matches_origin(*replica);
 }
 
-TEST_F(ReplicaAccident, OneFailingDiskCallNeverLeavesAStateThatNeverWas) {
-  constexpr std::uint64_t most_calls = 120;
-  for (std::uint64_t nth = 1; nth <= most_calls && !HasFailure(); ++nth) {
+TEST_F(ReplicaFaultTest, AnySingleDiskErrorLeavesAConsistentState) {
+  constexpr std::uint64_t max_calls = 120;
+  for (std::uint64_t nth = 1; nth <= max_calls && !HasFailure(); ++nth) {
     SCOPED_TRACE("call " + std::to_string(nth));
     ASSERT_TRUE(replica->discard());
     origin = {};
@@ -428,11 +428,11 @@ TEST_F(ReplicaAccident, OneFailingDiskCallNeverLeavesAStateThatNeverWas) {
     }
     disk().clear_faults();
     apply(sets);
-    expect_truth(*replica);
+    expect_matches_origin(*replica);
   }
 }
 
-TEST_F(ReplicaAccident, AFileThatIsDamagedWhenItIsOpenedIsPutAside) {
+TEST_F(ReplicaFaultTest, CorruptFileIsQuarantinedOnOpen) {
   apply(history(20));
   ASSERT_TRUE(replica->set_origin("origin"));
   replica.reset();
@@ -444,13 +444,13 @@ TEST_F(ReplicaAccident, AFileThatIsDamagedWhenItIsOpenedIsPutAside) {
   EXPECT_EQ(replica->position().origin, "");
   EXPECT_TRUE(shown(*replica).empty());
   ASSERT_TRUE(load_all(5));
-  expect_truth(*replica);
+  expect_matches_origin(*replica);
 }
 
-TEST_F(ReplicaAccident, ADamagedFileIsPutAsideOnlyWhenNobodyReadsIt) {
+TEST_F(ReplicaFaultTest, CorruptFileIsQuarantinedOnlyAfterLastReader) {
   for (int i = 0; i < 200; ++i) apply({origin.change({{"k" + std::to_string(i), std::string(900, 'x')}})});
   ASSERT_TRUE(replica->set_origin("origin"));
-  reopen();  // nothing is cached
+  reopen();  // Empties the page cache.
   auto held = replica->read();
   ASSERT_TRUE(held);
   damage(path());
@@ -459,10 +459,10 @@ TEST_F(ReplicaAccident, ADamagedFileIsPutAsideOnlyWhenNobodyReadsIt) {
   EXPECT_EQ(replica->begin_load().error().code, ErrorCode::unavailable);
   held->reset();
   ASSERT_TRUE(load_all(50));
-  expect_truth(*replica);
+  expect_matches_origin(*replica);
 }
 
-TEST_F(ReplicaAccident, ADamagedViewRefusesReadersAndChangesUntilItIsLoadedAnew) {
+TEST_F(ReplicaFaultTest, CorruptViewRejectsReadsAndWritesUntilReloaded) {
   for (int i = 0; i < 200; ++i) apply({origin.change({{"k" + std::to_string(i), std::string(900, 'x')}})});
   ASSERT_TRUE(replica->set_origin("origin"));
   reopen();
@@ -474,12 +474,12 @@ TEST_F(ReplicaAccident, ADamagedViewRefusesReadersAndChangesUntilItIsLoadedAnew)
   EXPECT_EQ(replica->read().error().code, ErrorCode::unavailable);
   EXPECT_EQ(replica->apply(next).error().code, ErrorCode::unavailable);
   ASSERT_TRUE(load_all(50));
-  expect_truth(*replica);
+  expect_matches_origin(*replica);
   reopen();
-  expect_truth(*replica);
+  expect_matches_origin(*replica);
 }
 
-TEST_F(ReplicaAccident, AProjectionOfANewSchemaIsFilledFromTheRecords) {
+TEST_F(ReplicaFaultTest, ProjectionWithNewSchemaIsRebuilt) {
   apply(history(20));
   replica.reset();
   Mirror newer(2);
@@ -487,7 +487,7 @@ TEST_F(ReplicaAccident, AProjectionOfANewSchemaIsFilledFromTheRecords) {
   options.path = path();
   replica = Replica::open(harness.disk(), harness.clock(), log, options, {&newer}).value();
   EXPECT_EQ(newer.applied, static_cast<int>(origin.records.size()));
-  expect_truth(*replica);
+  expect_matches_origin(*replica);
   replica.reset();
 }
 

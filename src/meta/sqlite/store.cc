@@ -10,12 +10,12 @@
 #include <set>
 #include <thread>
 
+#include "base/mutex.h"
 #include "io/wait.h"
 #include "meta/feed.h"
 #include "meta/sqlite/log_check.h"
 #include "meta/sqlite/vfs.h"
 #include "meta/sqlite/writer.h"
-#include "base/mutex.h"
 
 namespace hansa::meta::sqlite {
 namespace {
@@ -26,18 +26,18 @@ class RealStore final : public Store {
  public:
   RealStore(io::Disk& disk, io::Clock& clock, Logger& log, StoreOptions options, std::vector<Projection*> projections)
       : options_(std::move(options)),
-        vfs_(disk, clock, options_.database.full_sync ? Vfs::LogWrites::gathered : Vfs::LogWrites::at_once),
+        vfs_(disk, clock, options_.database.full_sync ? Vfs::LogWrites::coalesced : Vfs::LogWrites::immediate),
         readers_(vfs_, options_.database),
         writer_(vfs_, options_.database, std::move(projections), log),
         feed_(std::make_shared<Feed>(options_.history, options_.history_bytes)) {}
   ~RealStore() override { close(); }
 
   Result<void> open() {
-    HANSA_CHECK(keep_others_out());
-    HANSA_TRY(const bool unclean, vfs_.settle(options_.database.path));
-    if (unclean && options_.database.full_sync) HANSA_CHECK(check_last_log());
+    HANSA_CHECK(lock_database_file());
+    HANSA_TRY(const bool unclean, vfs_.rewrite_wal(options_.database.path));
+    if (unclean && options_.database.full_sync) HANSA_CHECK(check_previous_wal());
     HANSA_CHECK(writer_.open(unclean));
-    if (lock_ == nullptr) HANSA_CHECK(keep_others_out());  // it was not there yet
+    if (lock_ == nullptr) HANSA_CHECK(lock_database_file());  // The file did not exist before.
     revision_ = writer_.revision();
     feed_->start_at(revision_);
     if (options_.own_thread) thread_ = std::thread([this] { serve(); });
@@ -50,8 +50,10 @@ class RealStore final : public Store {
     return std::unique_ptr<Snapshot>(std::move(transaction));
   }
   Result<void> copy_to(const std::string& path) override { return copy_database(vfs_, options_.database, path); }
-  // One file: what was acknowledged is visible.
-  io::Task<Result<Fence>> barrier() override { co_return Fence{.revision = revision_.load(std::memory_order_acquire)}; }
+  // Snapshots read the file that commits write, so every acknowledged commit is already visible.
+  io::Task<Result<BarrierResult>> barrier() override {
+    co_return BarrierResult{.revision = revision_.load(std::memory_order_acquire)};
+  }
 
   io::Task<Result<CommitOutcome>> commit(Commit commit) override;
   Result<std::unique_ptr<Subscription>> follow(Revision from, std::function<void(const ChangeSet&)> listener) override {
@@ -62,11 +64,11 @@ class RealStore final : public Store {
 
  private:
   class LocalLease;
-  Result<void> keep_others_out();
-  Result<void> check_last_log();
+  Result<void> lock_database_file();
+  Result<void> check_previous_wal();
   struct Waiting {
     Commit commit;
-    std::optional<CommitCompletion> completion;  // absent: nobody waits (end of a lease)
+    std::optional<CommitCompletion> completion;  // Absent for the internal commits that delete the keys of a lease.
   };
 
   Result<void> enqueue(Waiting waiting);
@@ -74,10 +76,10 @@ class RealStore final : public Store {
   void serve();
   void drain();
   void drain_soon(io::Executor& executor);
-  bool work_once();  // false: there was nothing to do
-  bool leases_live(const Commit& commit) const;
+  bool work_once();  // Returns false if there was nothing to do.
+  bool leases_live(const Commit& commit) const HANSA_REQUIRES(mutex_);
   void drop_keys_of(LeaseId lease);
-  bool carry_out(std::vector<Waiting>& group);
+  bool apply_group(std::vector<Waiting>& group);
 
   StoreOptions options_;
   std::unique_ptr<io::File> lock_;
@@ -89,18 +91,18 @@ class RealStore final : public Store {
 
   Mutex mutex_;
   ConditionVariable work_;
-  std::deque<Waiting> queue_;
-  std::vector<LeaseId> ended_leases_;
-  std::set<LeaseId> live_leases_;
-  LeaseId last_lease_ = 0;
-  bool closing_ = false;
-  std::vector<LeaseId> unfinished_leases_;  // of the writer: their keys could not be deleted yet
-  Mutex draining_;                     // one drain at a time (without an own thread)
+  std::deque<Waiting> queue_ HANSA_GUARDED_BY(mutex_);
+  std::vector<LeaseId> ended_leases_ HANSA_GUARDED_BY(mutex_);
+  std::set<LeaseId> live_leases_ HANSA_GUARDED_BY(mutex_);
+  LeaseId last_lease_ HANSA_GUARDED_BY(mutex_) = 0;
+  bool closing_ HANSA_GUARDED_BY(mutex_) = false;
+  std::vector<LeaseId> unfinished_leases_;  // Ended leases whose keys are not deleted yet. Used only by the writer.
+  Mutex draining_;                          // Serializes drain() when there is no writer thread.
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);
   std::thread thread_;
 };
 
-// Dropped before the store and before the executor of the task that asked for it.
+// Must be destroyed before the store and before the executor of the task that requested it.
 class RealStore::LocalLease final : public Lease {
  public:
   LocalLease(RealStore& store, io::Executor& executor, LeaseId id) : store_(store), executor_(executor), id_(id) {}
@@ -114,10 +116,11 @@ class RealStore::LocalLease final : public Lease {
   LeaseId id_;
 };
 
-// Our locks are in this process's memory. Another program that opens the database with SQLite's own (a backup, a
-// curious administrator) would believe that it is alone, copy the log and remove it, and with it each commit since.
-Result<void> RealStore::keep_others_out() {
-  constexpr off_t pending_byte = 0x40000000;  // of SQLite's file format, with 510 shared ones and a reserved one
+// The VFS keeps its locks in this process's memory. Another program that opens the database with SQLite's file locks (a
+// backup tool, the sqlite3 shell) would assume that it is the only user. It would checkpoint and delete the WAL, and
+// all later commits would be lost. This takes SQLite's file locks to prevent that.
+Result<void> RealStore::lock_database_file() {
+  constexpr off_t pending_byte = 0x40000000;  // SQLite locks this byte, the reserved byte and 510 shared bytes.
   constexpr off_t lock_bytes = 512;
   auto file = vfs_.disk().open(options_.database.path, io::OpenMode::write);
   if (!file && file.error().code == ErrorCode::not_found) return {};
@@ -130,14 +133,15 @@ Result<void> RealStore::keep_others_out() {
   const int descriptor = (*file)->descriptor();
   if (descriptor >= 0 && ::fcntl(descriptor, F_OFD_SETLK, &lock) != 0 && (errno == EAGAIN || errno == EACCES)) {
     return make_error(ErrorCode::conflict, Subject::file,
-                      options_.database.path + " is open in another program (sqlite3, a backup?); end that first");
+                      options_.database.path +
+                          " is open in another program, such as sqlite3 or a backup tool; close that program first");
   }
   lock_ = *std::move(file);
   return {};
 }
 
-// Before SQLite reads it, which would end it at the damage without a word.
-Result<void> RealStore::check_last_log() {
+// Must run before SQLite opens the WAL, because SQLite silently drops everything after a corrupt frame.
+Result<void> RealStore::check_previous_wal() {
   const std::string path = options_.database.path + "-wal";
   HANSA_TRY(auto log, vfs_.disk().open(path, io::OpenMode::write));
   HANSA_TRY(auto database, vfs_.disk().open(options_.database.path, io::OpenMode::read));
@@ -150,10 +154,10 @@ Result<void> RealStore::enqueue(Waiting waiting) {
   MutexLock lock(mutex_);
   if (closing_) return make_error(ErrorCode::unavailable, "the metadata store is closed");
   if (queue_.size() >= options_.max_waiting) {
-    return make_error(ErrorCode::too_many, "too many metadata commits wait; try again later");
+    return make_error(ErrorCode::too_many, "too many metadata commits are waiting; try again later");
   }
   queue_.push_back(std::move(waiting));
-  lock.unlock();  // or the writer wakes only to wait for it
+  lock.unlock();  // Otherwise the writer would wake up and block on the mutex.
   work_.notify_one();
   return {};
 }
@@ -165,7 +169,7 @@ io::Task<Result<CommitOutcome>> RealStore::commit(Commit commit) {
       [this, &commit, executor = &context.executor()](CommitCompletion completion) -> io::Work {
         auto queued = enqueue({std::move(commit), completion});
         if (!queued) completion.complete(queued.error());
-        if (queued) drain_soon(*executor);  // A commit that was handed in is not withdrawn.
+        if (queued) drain_soon(*executor);  // A queued commit cannot be cancelled.
         return nullptr;
       });
   co_return co_await wait;
@@ -192,7 +196,8 @@ void RealStore::end_lease(LeaseId id, io::Executor& executor) {
   drain_soon(executor);
 }
 
-// The store's own thread was woken already; without one it is the executor's work, which may outlive the store.
+// A writer thread has already been notified. Without one, the work runs on the executor's pool, which may outlive the
+// store.
 void RealStore::drain_soon(io::Executor& executor) {
   if (options_.own_thread) return;
   executor.run_blocking(io::Pool::metadata, [this, alive = std::weak_ptr(alive_)] {
@@ -237,23 +242,27 @@ bool RealStore::work_once() {
       queue_.pop_front();
     }
     if (ended.empty() && group.empty()) return false;
-    // A commit under a lease is let in only while the lease lives: its end then comes in a later turn.
+    // Accept a put only while its lease is live. The end of the lease is then processed in a later iteration.
     std::erase_if(group, [this](const Waiting& waiting) {
+      mutex_.assume_held();
       const bool refused = !leases_live(waiting.commit);
-      if (refused) waiting.completion->complete(make_error(ErrorCode::invalid, "a put names a lease that has ended"));
+      if (refused)
+        waiting.completion->complete(make_error(ErrorCode::invalid, "the commit uses a lease that has expired"));
       return refused;
     });
   }
   ended.insert(ended.end(), unfinished_leases_.begin(), unfinished_leases_.end());
   unfinished_leases_.clear();
   for (const LeaseId lease : ended) drop_keys_of(lease);
-  carry_out(group);
+  apply_group(group);
   return true;
 }
 
 bool RealStore::leases_live(const Commit& commit) const {
-  return std::ranges::all_of(commit.puts,
-                             [this](const Put& put) { return put.lease == 0 || live_leases_.contains(put.lease); });
+  return std::ranges::all_of(commit.puts, [this](const Put& put) {
+    mutex_.assume_held();
+    return put.lease == 0 || live_leases_.contains(put.lease);
+  });
 }
 
 void RealStore::drop_keys_of(LeaseId lease) {
@@ -266,12 +275,12 @@ void RealStore::drop_keys_of(LeaseId lease) {
     keys->resize(keys->size() - count);
     std::vector<Waiting> group;
     group.push_back({std::move(commit), std::nullopt});
-    if (!carry_out(group)) return unfinished_leases_.push_back(lease);
+    if (!apply_group(group)) return unfinished_leases_.push_back(lease);
   }
 }
 
-// Whether all were carried out, be it with a conflict.
-bool RealStore::carry_out(std::vector<Waiting>& group) {
+// Returns true if every commit either succeeded or had a conflict.
+bool RealStore::apply_group(std::vector<Waiting>& group) {
   std::vector<Commit> commits;
   commits.reserve(group.size());
   for (auto& waiting : group) commits.push_back(std::move(waiting.commit));
@@ -300,7 +309,7 @@ Result<std::unique_ptr<Store>> Store::open(io::Disk& disk, io::Clock& clock, Log
   if (!opened) {
     Error error = std::move(opened).error();
     if (error.code == ErrorCode::corrupt) {
-      error.message = "the database " + path + " is damaged and was left as it is; restore it from a backup (" +
+      error.message = "the database " + path + " is corrupt and was left unchanged; restore it from a backup (" +
                       error.message + ")";
     }
     return error;

@@ -1,13 +1,15 @@
-// sqlite::Store: the MetadataStore of a single node: truth and view are one SQLite file and change in one transaction
-// with synchronous=FULL. A commit is durable when it returns. Commits that wait together share one fsync (group
-// commit), each keeping a revision of its own and its own outcome. A barrier is free.
+// sqlite::Store is the MetadataStore of a single node. The records and their projections are in one SQLite file and
+// change in one transaction with synchronous=FULL, so a commit is durable when it returns and a barrier costs nothing.
+// Concurrent commits share one fsync (group commit), but each has its own revision and outcome.
 //
-// A lease lives as long as its object (its ttl is not used: liveness of this process needs no clock); its keys go soon
-// after. Leased keys do not outlive the process: opening deletes them. A put under a lease that ended is invalid.
+// A lease lasts as long as its Lease object, and its TTL is ignored. Its keys are deleted soon after the object is
+// destroyed, or when the store is next opened. A put with an ended lease fails with ErrorCode::invalid.
 //
-// A commit that fails on the way is an error and will never take effect; only where the disk does not let the store
-// make sure of that its outcome is unknown. Later commits work as soon as the disk does. A flipped bit that a read
-// meets is ErrorCode::corrupt; damage found while opening says what to do.
+// A commit that returns an error never takes effect. If disk errors prevent the store from guaranteeing that, the
+// status is CommitStatus::unknown. Later commits succeed as soon as the disk works again. A read of a corrupt page
+// fails with ErrorCode::corrupt. If open() finds corruption, its error includes recovery instructions.
+//
+// Thread safety: as for MetadataStore.
 #pragma once
 
 #include <functional>
@@ -24,26 +26,26 @@ namespace hansa::meta::sqlite {
 
 struct StoreOptions {
   DatabaseOptions database;
-  std::size_t max_waiting = 10'000;       // commits in the queue; more are refused: too_many
-  std::size_t max_group = 200;            // commits in one transaction
-  std::size_t history = default_history;  // revisions kept for follow(), as far as they take no more than:
+  std::size_t max_waiting = 10'000;       // The limit of queued commits. Further ones fail with ErrorCode::too_many.
+  std::size_t max_group = 200;            // The limit of commits per SQLite transaction.
+  std::size_t history = default_history;  // Limits of the history kept for follow(), in change sets and in bytes.
   std::size_t history_bytes = default_history_bytes;
-  // Where the writer runs: in the server a thread of its own; in the simulator inline on the executor's pool.
+  // Runs the writer on a dedicated thread, as in the server. The simulator uses the executor's Pool::metadata instead.
   bool own_thread = true;
-  std::function<void()> on_own_thread;  // called there before its first work; may be empty
+  std::function<void()> on_own_thread;  // Optional. Called on the writer thread when it starts.
 };
 
 class Store : public MetadataStore {
  public:
-  // `projections`, `disk`, `clock` and `log` outlive the store.
+  // Opens or creates the database. The projections and all reference arguments must outlive the store.
   static Result<std::unique_ptr<Store>> open(io::Disk& disk, io::Clock& clock, Logger& log, StoreOptions options,
                                              std::vector<Projection*> projections);
 
-  // Like snapshot(), with the projected tables.
+  // Like snapshot(), but also gives access to the tables of the projections.
   virtual Result<std::unique_ptr<ReadTransaction>> read() = 0;
-  // All that is committed now, durably, into the new file `path`. Blocks as long as copying takes; commits go on.
+  // Writes a durable copy of the current state to the new file `path`. Blocks until it is done, while commits continue.
   virtual Result<void> copy_to(const std::string& path) = 0;
-  // Ends the writer after the commits already queued; later ones are unavailable.
+  // Stops the writer after the queued commits. Later commits fail with ErrorCode::unavailable.
   virtual void close() = 0;
 };
 

@@ -1,16 +1,21 @@
-// Vfs: lets SQLite reach files only through io::Disk, so that the simulator can lose, tear and flip what SQLite wrote.
+// Vfs is a SQLite VFS that does all file I/O through io::Disk, so that the simulator can lose, tear and corrupt
+// SQLite's writes.
 //
-//  - Every page of a main database ends in 8 bytes of checksum over its bytes and its number (SQLite leaves them free:
-//    SQLITE_FCNTL_RESERVE_BYTES). A page that fails it is SQLITE_IOERR_DATA, which Database reports as corrupt. Pages
-//    in the WAL are summed in memory when they are written or first read (recovery checks them on its own).
-//  - Locks and the WAL index live in this process's memory, shared by the connections of one Vfs: another process is
-//    kept out by the directory lock of the node.
-//  - The first sync of a handle also syncs the directory: the name may be newer than the last power cut.
-//  - A process that died after a failed sync leaves a WAL whose bytes may be in the system's memory only, and the
-//    system then says that there is nothing to sync. settle() writes it again before SQLite reads it (P1).
-//  - SQLite draws the salts of WAL headers from its process-wide generator, not from here: they never decide anything.
+// - Every page of a main database ends with an 8-byte checksum of its content and page number, in space reserved with
+//   SQLITE_FCNTL_RESERVE_BYTES. A mismatch yields SQLITE_IOERR_DATA, which becomes ErrorCode::corrupt. Checksums of WAL
+//   pages are computed when a page is written or first read, and kept in memory. SQLite's recovery verifies the WAL by
+//   itself.
+// - Locks and the WAL index are kept in memory and shared by the connections of one Vfs. The lock on the node's data
+//   directory excludes other processes.
+// - The first sync of a file also syncs its directory, because the directory entry may not be durable yet.
+// - After a failed fsync, WAL data may exist only in the page cache, while the kernel considers it clean. rewrite_wal()
+//   therefore writes the WAL of a crashed process again before SQLite reads it (P1).
+// - SQLite takes the salts of WAL headers from its process-wide random generator. They do not affect behavior, so the
+//   simulator stays deterministic.
 //
-// One Vfs per Database; register before the first connection, destroy after the last. Thread-safe as SQLite asks.
+// Create one Vfs per database, before the first connection, and destroy it after the last.
+//
+// Thread safety: all methods are thread-safe.
 #pragma once
 
 #include <atomic>
@@ -18,39 +23,40 @@
 #include <memory>
 #include <string>
 
+#include "base/mutex.h"
 #include "io/clock.h"
 #include "io/disk.h"
-#include "base/mutex.h"
 
 struct sqlite3_vfs;
 
 namespace hansa::meta::sqlite {
 
-inline constexpr int page_size = 4096;  // bytes; fixed, so that a flipped header cannot change it
-inline constexpr int page_reserve = 8;  // bytes of checksum at a page's end
+inline constexpr int page_size = 4096;  // In bytes. It is a constant so that a corrupt header cannot change it.
+inline constexpr int page_reserve = 8;  // The size of the checksum at the end of each page, in bytes.
 
 class Vfs {
  public:
-  // `gathered`: only where every commit is synced (gathering_file.h).
-  enum class LogWrites : std::uint8_t { at_once, gathered };
-  Vfs(io::Disk& disk, io::Clock& clock, LogWrites log_writes = LogWrites::at_once);
+  // Use `coalesced` only if every commit is synced (see coalescing_file.h).
+  enum class LogWrites : std::uint8_t { immediate, coalesced };
+  Vfs(io::Disk& disk, io::Clock& clock, LogWrites log_writes = LogWrites::immediate);
   ~Vfs();
   Vfs(const Vfs&) = delete;
   Vfs& operator=(const Vfs&) = delete;
   const char* name() const { return name_.c_str(); }
 
-  struct PathState;  // what all handles of one path share
+  struct PathState;  // State shared by all open handles of one path.
   io::Disk& disk() { return disk_; }
   io::Clock& clock() { return clock_; }
   LogWrites log_writes() const { return log_writes_; }
   std::shared_ptr<PathState> state_of(const std::string& path);
 
-  // Before the first connection to `path`. True: there was a WAL, so the last process did not close the database.
-  Result<bool> settle(const std::string& path);
+  // Rewrites and syncs the WAL of the database at `path`. Call it before the first connection. Returns true if there
+  // was a WAL, which means that the previous process did not close the database.
+  Result<bool> rewrite_wal(const std::string& path);
 
-  // A page of a main database failed its checksum, or was not there, whoever asked for it.
-  bool met_damage() const { return met_damage_; }
-  void note_damage() { met_damage_ = true; }
+  // Returns true if any connection has found a corrupt or missing page in the main database.
+  bool found_damage() const { return found_damage_; }
+  void note_damage() { found_damage_ = true; }
 
  private:
   io::Disk& disk_;
@@ -59,8 +65,8 @@ class Vfs {
   std::string name_;
   std::unique_ptr<sqlite3_vfs> vfs_;
   Mutex mutex_;
-  std::map<std::string, std::weak_ptr<PathState>> states_;
-  std::atomic<bool> met_damage_ = false;
+  std::map<std::string, std::weak_ptr<PathState>> states_ HANSA_GUARDED_BY(mutex_);
+  std::atomic<bool> found_damage_ = false;
 };
 
 }  // namespace hansa::meta::sqlite

@@ -8,8 +8,8 @@
 namespace hansa::meta::sqlite {
 
 std::uint64_t page_sum(ConstBytes bytes, std::uint64_t seed) {
-  // Four lanes, so that the multiplications overlap.
-  constexpr std::uint64_t prime = 0x9E3779B97F4A7C15ULL;  // odd
+  // Four independent lanes let the CPU overlap the multiplications.
+  constexpr std::uint64_t prime = 0x9E3779B97F4A7C15ULL;  // Odd, so that the multiplication is invertible.
   std::array<std::uint64_t, 4> lanes = {seed, seed ^ 1, seed ^ 2, seed ^ 3};
   const auto take = [&lanes](std::size_t lane, std::uint64_t word) {
     lanes[lane] = (lanes[lane] ^ word) * prime;
@@ -43,7 +43,8 @@ int Vfs::PathState::lock(const void* owner, int level) {
   }
   if (level == SQLITE_LOCK_EXCLUSIVE) {
     const bool alone = levels_.size() == (held == levels_.end() ? 0U : 1U);
-    levels_[owner] = alone ? SQLITE_LOCK_EXCLUSIVE : SQLITE_LOCK_PENDING;  // no new readers while it waits
+    // PENDING blocks new readers while the caller waits.
+    levels_[owner] = alone ? SQLITE_LOCK_EXCLUSIVE : SQLITE_LOCK_PENDING;
     return alone ? SQLITE_OK : SQLITE_BUSY;
   }
   levels_[owner] = level;
@@ -122,7 +123,7 @@ void Vfs::PathState::remember(std::uint64_t offset, ConstBytes page) {
 void Vfs::PathState::forget_range(std::uint64_t offset, std::uint64_t length) {
   const MutexLock guard(mutex_);
   auto from = sums_.upper_bound(offset);
-  // The page before may reach into the range.
+  // The preceding page may overlap the range.
   if (from != sums_.begin() && std::prev(from)->first + page_size > offset) --from;
   sums_.erase(from, sums_.lower_bound(offset + length));
 }

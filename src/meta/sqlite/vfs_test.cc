@@ -1,4 +1,4 @@
-// Connections of one process that meet at the locks of the log's index.
+// Tests contention for the WAL index locks between connections of one process.
 #include "meta/sqlite/vfs.h"
 
 #include <gtest/gtest.h>
@@ -12,12 +12,13 @@
 namespace hansa::meta::sqlite::testing {
 namespace {
 
-// On a busy machine a writer loses its processor amidst a change of the index, while other readers try and let go.
-TEST(VfsLocks, AReaderOutwaitsAStalledWriterHoweverManyOtherLocksAreReleased) {
+// On a busy machine a writer can be descheduled while it changes the index. Meanwhile other readers take and release
+// locks.
+TEST(VfsLocks, ReaderWaitsForStalledWriterDespiteOtherUnlocks) {
   constexpr int checkpoint_lock = 1;  // https://sqlite.org/walformat.html, "WAL Locks"
   constexpr int first_read_lock = 3;
   constexpr int read_locks = 5;
-  constexpr int releases = 500;  // SQLite tries a hundred times
+  constexpr int releases = 500;  // SQLite gives up after 100 attempts.
   sim::RealHarness harness;
   Vfs vfs(harness.disk(), harness.clock());
   DatabaseOptions options;

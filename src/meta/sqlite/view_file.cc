@@ -8,7 +8,7 @@ struct ViewFile::Opened {
   ReaderPool readers;
 };
 
-// Keeps the file from being put aside, and notes damage that it meets.
+// Prevents the file from being quarantined, and reports any corruption that it finds.
 class ViewFile::Transaction final : public ReadTransaction {
  public:
   Transaction(ViewFile& file, std::shared_ptr<Opened> opened, std::unique_ptr<ReadTransaction> inner)
@@ -28,7 +28,7 @@ class ViewFile::Transaction final : public ReadTransaction {
   }
 
   ViewFile& file_;
-  std::shared_ptr<Opened> opened_;  // outlives the transaction on it
+  std::shared_ptr<Opened> opened_;  // Must outlive `inner_`.
   std::unique_ptr<ReadTransaction> inner_;
 };
 
@@ -45,11 +45,11 @@ std::shared_ptr<ViewFile::Opened> ViewFile::opened() {
 }
 
 Result<bool> ViewFile::open() {
-  return opened()->vfs.settle(options_.path);
+  return opened()->vfs.rewrite_wal(options_.path);
 }
 
 bool ViewFile::damaged() {
-  return damaged_ || opened()->vfs.met_damage();
+  return damaged_ || opened()->vfs.found_damage();
 }
 
 Result<std::unique_ptr<RealConnection>> ViewFile::connect(RealConnection::Role role) {
@@ -57,8 +57,9 @@ Result<std::unique_ptr<RealConnection>> ViewFile::connect(RealConnection::Role r
 }
 
 Result<std::unique_ptr<ReadTransaction>> ViewFile::read() {
-  if (!whole_) {
-    return make_error(ErrorCode::unavailable, "this node's view was damaged and is loaded anew; try again soon");
+  if (!complete_) {
+    return make_error(ErrorCode::unavailable,
+                      "this node's view of the metadata was corrupt and is being reloaded; try again soon");
   }
   auto held = opened();
   auto inner = held->readers.begin();
@@ -76,17 +77,19 @@ Result<void> ViewFile::copy_to(const std::string& path) {
   return copied;
 }
 
-Result<void> ViewFile::put_aside() {
+Result<void> ViewFile::quarantine() {
   const MutexLock guard(mutex_);
   if (opened_.use_count() > 1) {
-    return make_error(ErrorCode::unavailable, "the view " + options_.path + " is damaged and still read; try again");
+    return make_error(ErrorCode::unavailable,
+                      "the view " + options_.path + " is corrupt but still has readers; try again");
   }
-  whole_ = false;
-  damaged_ = true;  // if only a reader met it: should the file stay, the next call tries again
-  const std::string aside = options_.path + ".damaged";
-  log_.error("the view is damaged; it is put aside and loaded anew", {{"path", options_.path}, {"aside", aside}});
-  opened_ = std::make_shared<Opened>(disk_, clock_, options_);  // closes the old one's readers first
-  auto renamed = disk_.rename(options_.path, aside);
+  complete_ = false;
+  damaged_ = true;  // Remember corruption that only the old VFS saw, so that the next call retries if the rename fails.
+  const std::string quarantine_path = options_.path + ".damaged";
+  log_.error("this node's view of the metadata is corrupt; quarantining it and reloading it from etcd",
+             {{"path", options_.path}, {"quarantine_path", quarantine_path}});
+  opened_ = std::make_shared<Opened>(disk_, clock_, options_);  // Closes the idle readers of the old file first.
+  auto renamed = disk_.rename(options_.path, quarantine_path);
   if (!renamed && renamed.error().code != ErrorCode::not_found) return renamed;
   auto removed = disk_.remove(options_.path + "-wal");
   if (!removed && removed.error().code != ErrorCode::not_found) return removed;

@@ -1,7 +1,7 @@
-// ViewFile: the file of a replica and its readers. It is only a copy of what lives elsewhere, so a damaged one is put
-// aside and begun anew, as soon as nobody reads it. Private to this room.
+// ViewFile manages the file of a Replica and its readers. The file is only a copy, so a corrupt one is quarantined and
+// replaced by an empty one once it has no readers. Private to this module.
 //
-// Thread rule: open() and put_aside() from the replica's writing thread; the rest from any.
+// Thread safety: call open() and quarantine() from the replica's writing thread. The other methods are thread-safe.
 #pragma once
 
 #include <atomic>
@@ -9,8 +9,8 @@
 #include <string>
 
 #include "base/log.h"
-#include "meta/sqlite/database_impl.h"
 #include "base/mutex.h"
+#include "meta/sqlite/database_impl.h"
 
 namespace hansa::meta::sqlite {
 
@@ -18,21 +18,22 @@ class ViewFile {
  public:
   ViewFile(io::Disk& disk, io::Clock& clock, Logger& log, DatabaseOptions options);
 
-  // Before the first connection. True: the last process did not close it.
+  // Call before the first connection. Returns true if the previous process did not close the file.
   Result<bool> open();
   Result<std::unique_ptr<RealConnection>> connect(RealConnection::Role role);
   Result<std::unique_ptr<ReadTransaction>> read();
   Result<void> copy_to(const std::string& path);
 
-  // A read met damage, also one of a query on connection(); or note it, where a write did.
+  // Returns true if any read, including a query on ReadTransaction::connection(), has found corruption, or if
+  // note_damage() was called.
   bool damaged();
   void note_damage() { damaged_ = true; }
-  // Renames the file to <path>.damaged and begins an empty one. The caller has closed its connection. unavailable:
-  // somebody reads it still; try again.
-  Result<void> put_aside();
-  // Readers are refused until the new file has what the old one had.
-  void set_whole() { whole_ = true; }
-  bool whole() const { return whole_; }
+  // Renames the file to <path>.damaged, so that the next connection creates an empty one. The caller must have closed
+  // its connection. Fails with ErrorCode::unavailable while the file has readers.
+  Result<void> quarantine();
+  // After quarantine(), read() fails until the owner has reloaded the file and called set_complete().
+  void set_complete() { complete_ = true; }
+  bool complete() const { return complete_; }
   const std::string& path() const { return options_.path; }
 
  private:
@@ -45,9 +46,9 @@ class ViewFile {
   Logger& log_;
   const DatabaseOptions options_;
   std::atomic<bool> damaged_ = false;
-  std::atomic<bool> whole_ = true;
+  std::atomic<bool> complete_ = true;
   Mutex mutex_;
-  std::shared_ptr<Opened> opened_;  // shared with every reader
+  std::shared_ptr<Opened> opened_ HANSA_GUARDED_BY(mutex_);  // Every reader holds a reference.
 };
 
 }  // namespace hansa::meta::sqlite

@@ -1,4 +1,4 @@
-// The file of a replica by itself.
+// Tests ViewFile without a Replica.
 #include "meta/sqlite/view_file.h"
 
 #include <gtest/gtest.h>
@@ -9,8 +9,8 @@
 namespace hansa::meta::sqlite {
 namespace {
 
-// Nearly all that is asked of a view are queries of its own tables.
-TEST(ViewFile, KnowsDamageThatOnlyAQueryMetAndBeginsAnewWithoutIt) {
+// Most reads of a view are SQL queries on the tables of projections.
+TEST(ViewFile, DetectsCorruptionFoundByAQueryAndQuarantinesTheFile) {
   sim::SimHarness harness;
   NullLogger log;
   DatabaseOptions options;
@@ -35,9 +35,9 @@ TEST(ViewFile, KnowsDamageThatOnlyAQueryMetAndBeginsAnewWithoutIt) {
   ASSERT_FALSE(sum);
   EXPECT_EQ(sum.error().code, ErrorCode::corrupt);
   EXPECT_TRUE(file.damaged());
-  EXPECT_EQ(file.put_aside().error().code, ErrorCode::unavailable) << "it is read still";
+  EXPECT_EQ(file.quarantine().error().code, ErrorCode::unavailable) << "the file still has a reader";
   view->reset();
-  ASSERT_TRUE(file.put_aside());
+  ASSERT_TRUE(file.quarantine());
   EXPECT_FALSE(file.damaged());
 }
 

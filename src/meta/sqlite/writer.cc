@@ -45,9 +45,9 @@ Result<void> Writer::drop_leased_keys() {
 // ---- commits ----------------------------------------------------------------------------------------------------
 
 void Writer::roll_back() {
-  // An error may have rolled back already; then this one has nothing to do.
+  // This fails harmlessly if an error has already caused a rollback.
   auto ignored = connection_->execute("ROLLBACK");
-  if (!ignored) log_.debug("rollback", {{"error", ignored.error().message}});
+  if (!ignored) log_.debug("failed to roll back a metadata transaction", {{"error", ignored.error().message}});
 }
 
 Result<void> Writer::reopen() {
@@ -56,28 +56,29 @@ Result<void> Writer::reopen() {
   HANSA_CHECK(start_new_wal());
   HANSA_TRY(const auto revision, get_meta(*connection_, "revision"));
   revision_ = static_cast<Revision>(revision);
-  doubtful_ = false;
+  needs_reopen_ = false;
   return {};
 }
 
-// What a failed sync has touched (bytes, and the length of the file) is never built upon: the frames that count go to
-// the database file, and the WAL begins anew from nothing (P1).
+// After a failed sync, neither the content nor the length of the WAL can be trusted. Checkpoint the valid frames and
+// restart the WAL from an empty file (P1).
 Result<void> Writer::start_new_wal() {
   HANSA_TRY(auto checkpoint, connection_->prepare("PRAGMA wal_checkpoint(TRUNCATE)"));
   HANSA_TRY(const bool row, checkpoint.step());
   if (row && checkpoint.column_int(0) == 0) return checkpoint.run();
-  return make_error(ErrorCode::unavailable, "the metadata log cannot be replaced while it is read; try again");
+  return make_error(ErrorCode::unavailable,
+                    "the metadata write-ahead log cannot be reset while it has readers; try again");
 }
 
 Result<void> Writer::begin() {
-  if (doubtful_) HANSA_CHECK(reopen());
+  if (needs_reopen_) HANSA_CHECK(reopen());
   auto begun = connection_->run("BEGIN IMMEDIATE");
-  if (!begun) doubtful_ = true;
+  if (!begun) needs_reopen_ = true;
   return begun;
 }
 
-// A transaction of our own takes the place of the failed one.
-Result<void> Writer::forestall() {
+// Commits a dummy transaction that takes the place of the failed one in the WAL.
+Result<void> Writer::overwrite_failed_commit() {
   HANSA_CHECK(begin());
   auto done = [this]() -> Result<void> {
     HANSA_TRY(const auto count, get_meta(*connection_, "forestalled"));
@@ -86,20 +87,23 @@ Result<void> Writer::forestall() {
   }();
   if (done) return done;
   roll_back();
-  doubtful_ = true;
+  needs_reopen_ = true;
   return done;
 }
 
 std::vector<Writer::Outcome> Writer::after_failed_commit(Attempt attempt) {
   const Error error = std::move(*attempt.commit_failed);
-  log_.error("a metadata commit failed half-way", {{"path", options_.path}, {"error", error.message}});
+  log_.error("failed to commit a metadata transaction to disk", {{"path", options_.path}, {"error", error.message}});
   roll_back();
-  doubtful_ = true;
+  needs_reopen_ = true;
   const Revision before = revision_;
-  const auto settled = forestall();
-  if (settled && revision_ != before) return std::move(attempt.outcomes);  // it had taken effect after all
-  if (!settled) log_.error("its outcome is unknown", {{"path", options_.path}, {"error", settled.error().message}});
-  bool definite = true;  // what was refused before anything was written stays refused
+  const auto settled = overwrite_failed_commit();
+  // The transaction was applied despite the error.
+  if (settled && revision_ != before) return std::move(attempt.outcomes);
+  if (!settled)
+    log_.error("failed to invalidate a failed metadata transaction; it may still take effect",
+               {{"path", options_.path}, {"error", settled.error().message}});
+  bool definite = true;  // A conflict remains valid as long as no earlier commit of the group wrote anything.
   for (auto& outcome : attempt.outcomes) {
     const bool conflict = outcome.result && outcome.result->status == CommitStatus::conflict;
     if (!conflict) definite = false;
@@ -119,12 +123,12 @@ std::vector<Writer::Outcome> Writer::apply(std::span<const Commit> commits) {
   if (attempt && !attempt->commit_failed) return std::move(attempt->outcomes);
   if (attempt) return after_failed_commit(std::move(*attempt));
   std::vector<Outcome> outcomes(commits.size());
-  if (commits.size() > 1 && !doubtful_) {
-    // One of them may be to blame alone.
+  if (commits.size() > 1 && !needs_reopen_) {
+    // Retry them one by one, because a single commit may have caused the error.
     for (std::size_t i = 0; i < commits.size(); ++i) outcomes[i] = std::move(apply(commits.subspan(i, 1))[0]);
     return outcomes;
   }
-  log_.warn("metadata commits were refused", {{"count", commits.size()}, {"error", attempt.error().message}});
+  log_.warn("failed to apply metadata commits", {{"count", commits.size()}, {"error", attempt.error().message}});
   for (auto& outcome : outcomes) outcome.result = attempt.error();
   return outcomes;
 }
@@ -199,7 +203,7 @@ Result<Writer::Outcome> Writer::apply_one(const Commit& commit, Revision next) {
 Result<Change> Writer::put(const std::string& key, std::string_view value, LeaseId lease, Revision next) {
   Change change;
   change.now = {key, std::string(value), next, next, 1};
-  // Not by RETURNING, for which SQLite makes a temporary table and a statement journal.
+  // Avoids RETURNING, for which SQLite creates a temporary table and a statement journal.
   HANSA_TRY(auto read, connection_->prepare("SELECT c,n FROM kv WHERE k=?1"));
   HANSA_TRY(const bool known, read.bind(1, std::string_view(key)).step());
   if (known) {

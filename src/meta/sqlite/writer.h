@@ -1,5 +1,7 @@
-// Writer: applies commits to the database, many in one transaction, each with its own outcome. Private to this room.
-// Used by one thread at a time.
+// Writer applies groups of commits to the database in one transaction and reports an outcome for each. Private to this
+// module.
+//
+// Thread safety: use it from one thread at a time.
 #pragma once
 
 #include <memory>
@@ -18,36 +20,36 @@ class Writer {
  public:
   struct Outcome {
     Result<CommitOutcome> result = CommitOutcome{};
-    ChangeSet changes;  // empty unless committed
+    ChangeSet changes;  // Empty unless committed.
   };
 
   Writer(Vfs& vfs, DatabaseOptions options, std::vector<Projection*> projections, Logger& log)
       : vfs_(vfs), options_(std::move(options)), projections_(std::move(projections)), log_(log) {}
 
-  // Opens or makes the database, fills projections that are new, removes leased keys of the last process.
-  // `check`: the last process did not close it; a database of moderate size is then looked through.
+  // Opens or creates the database, rebuilds new projections and deletes the leased keys of the previous process. Set
+  // `check` after an unclean shutdown to run check_structure().
   Result<void> open(bool check);
   Revision revision() const { return revision_; }
 
-  // One transaction for all. An error of one commit's own making (a projection refuses it) does not touch the others.
-  // When COMMIT itself fails, the place in the WAL is overwritten by another transaction: what failed can then never
-  // come back, and its outcome is the error. Where even that fails, it is unknown.
+  // Applies `commits` in one transaction. An error that one commit causes, such as a rejection by a projection, does
+  // not affect the others. If COMMIT fails, another transaction overwrites its place in the WAL, so that it cannot
+  // reappear after a crash, and the commits report the error. If that fails too, their status is CommitStatus::unknown.
   std::vector<Outcome> apply(std::span<const Commit> commits);
 
-  // Keys held by a lease.
+  // Returns the keys attached to `lease`, or to any lease if it is 0.
   Result<std::vector<std::string>> leased_keys(LeaseId lease);
 
  private:
   Result<void> drop_leased_keys();
 
-  // Everything inside one BEGIN ... COMMIT; on an error before COMMIT nothing has happened.
+  // The result of one BEGIN ... COMMIT. An error before COMMIT leaves the database unchanged.
   struct Attempt {
     std::vector<Outcome> outcomes;
-    std::optional<Error> commit_failed;  // COMMIT itself failed
+    std::optional<Error> commit_failed;  // Set if the COMMIT statement failed.
   };
   Result<void> begin();
   std::vector<Outcome> after_failed_commit(Attempt attempt);
-  Result<void> forestall();
+  Result<void> overwrite_failed_commit();
   Result<Attempt> try_apply(std::span<const Commit> commits);
   Result<Outcome> apply_one(const Commit& commit, Revision next);
   Result<bool> compares_hold(const Commit& commit);
@@ -61,12 +63,12 @@ class Writer {
   DatabaseOptions options_;
   std::vector<Projection*> projections_;
   Logger& log_;
-  // Replaced, never dropped: while one connection is open the WAL index stays in memory, and with it the knowledge
-  // which frames of the WAL count. A recovery from the file after a failed sync could believe frames that only the
-  // system's memory holds.
+  // The new connection is always opened before the old one is closed. This keeps the WAL index in memory, which records
+  // the valid frames. After a failed sync, recovery from the file could accept frames that exist only in the page
+  // cache.
   std::unique_ptr<RealConnection> connection_;
-  bool doubtful_ = false;  // the connection saw a failed COMMIT or BEGIN; a new one takes its place at the next use
-  Revision revision_ = 0;  // of the last commit that took effect
+  bool needs_reopen_ = false;  // Set after a failed BEGIN or COMMIT. The connection is replaced at its next use.
+  Revision revision_ = 0;      // The revision of the last applied commit.
 };
 
 }  // namespace hansa::meta::sqlite

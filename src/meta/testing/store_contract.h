@@ -1,6 +1,6 @@
-// What every MetadataStore promises (meta/store.h): the contract suite. A test program includes this once and says on
-// which fixtures it runs (INSTANTIATE_TEST_SUITE_P). Revisions and versions of head count from where a fixture begins: etcd
-// starts at 1, and its older versions write head for every barrier.
+// The contract suite for MetadataStore (meta/store.h). A test program includes this file once and selects the fixtures
+// with INSTANTIATE_TEST_SUITE_P. The tests use revisions and head versions relative to the fixture's initial state,
+// because that state differs between stores (etcd starts at revision 1).
 #pragma once
 
 #include <gmock/gmock.h>
@@ -10,11 +10,11 @@
 #include <atomic>
 #include <set>
 
-#include "meta/sqlite/testing/fixtures.h"
 #include "base/mutex.h"
+#include "meta/sqlite/testing/fixtures.h"
 
 namespace hansa::meta::sqlite::testing {
-namespace {  // one program, one copy
+namespace {  // Each test program includes this file only once.
 
 using ::testing::ElementsAre;
 using Field = Compare::Field;
@@ -42,7 +42,7 @@ std::vector<std::string> keys_of(const std::vector<KeyValue>& records) {
   return keys;
 }
 
-TEST_P(MetaContract, APutCreatesAKeyAndLaterPutsKeepItsCreationAndCountVersions) {
+TEST_P(MetaContract, PutKeepsCreateRevisionAndIncrementsVersion) {
   const Revision first = fixture.put("a", "1");
   const Revision second = fixture.put("a", "2");
   EXPECT_EQ(second, first + 1);
@@ -54,7 +54,7 @@ TEST_P(MetaContract, APutCreatesAKeyAndLaterPutsKeepItsCreationAndCountVersions)
   EXPECT_EQ(record->version, 2U);
 }
 
-TEST_P(MetaContract, AKeyThatWasDeletedAndMadeAgainIsANewOne) {
+TEST_P(MetaContract, RecreatedKeyGetsNewCreateRevisionAndVersion) {
   const Revision first = fixture.put("a", "1");
   fixture.remove("a");
   EXPECT_FALSE(fixture.get("a"));
@@ -70,7 +70,7 @@ TEST_P(MetaContract, EveryCommitPutsHeadWithItsOperationAndTheNumberOfOtherChang
   fixture.committed({.operation = "two", .compares = {}, .puts = {{"b", "2"}}, .deletes = {"a", "absent"}});
   const auto head = fixture.get(head_key);
   ASSERT_TRUE(head);
-  EXPECT_EQ(head->value, R"({"op":"two","n":2})") << "the delete of an absent key is no change";
+  EXPECT_EQ(head->value, R"({"op":"two","n":2})") << "deleting an absent key must not count as a change";
   EXPECT_EQ(head->version, before + 2U);
   EXPECT_EQ(head->mod, fixture.get("b")->mod);
 }
@@ -84,14 +84,14 @@ TEST_P(MetaContract, ACommitWhoseComparesFailChangesNothing) {
                                       {"b", first, Field::create},  {"a", second + 1, Field::mod},
                                       {"a", 0, Field::create}};
   for (const auto& compare : wrong) {
-    // A compare that holds does not save one that does not.
+    // One failing compare is enough, even if another one holds.
     auto outcome = fixture.commit(puts({{"a", "x"}, {"c", "x"}}, {{"b", 0, Field::mod}, compare}));
     ASSERT_TRUE(outcome);
     EXPECT_EQ(outcome->status, CommitStatus::conflict) << compare.key << " = " << compare.equals;
   }
   EXPECT_EQ(fixture.get("a")->mod, second);
   EXPECT_FALSE(fixture.get("c"));
-  EXPECT_EQ(fixture.head_version(), before + 2U) << "a conflict is no commit";
+  EXPECT_EQ(fixture.head_version(), before + 2U) << "a conflict must not write head";
 }
 
 TEST_P(MetaContract, ACommitWhoseComparesHoldIsApplied) {
@@ -138,7 +138,7 @@ TEST_P(MetaContract, ASnapshotShowsOneRevisionForAsLongAsItLives) {
   EXPECT_EQ(fixture.store().snapshot().value()->revision(), first + 2);
 }
 
-TEST_P(MetaContract, ValuesOfAnyBytesAndSizesComeBackAsTheyWere) {
+TEST_P(MetaContract, ArbitraryKeysAndValuesRoundTrip) {
   const std::string large(max_commit_bytes - 1024, 'x');
   const std::string odd("\0\xff\n'\"", 5);
   fixture.committed(puts({{"large", large}, {"empty", ""}, {odd, odd}}));
@@ -180,7 +180,7 @@ TEST_P(MetaContract, CommitsOverALimitAreRefusedAndChangeNothing) {
 
 // ---- the feed ---------------------------------------------------------------------------------------------------
 
-class Heard {
+class ChangeRecorder {
  public:
   std::function<void(const ChangeSet&)> listener() {
     return [this](const ChangeSet& changes) {
@@ -198,12 +198,12 @@ class Heard {
   std::vector<ChangeSet> all_;
 };
 
-TEST_P(MetaContract, AFollowerHearsEachRevisionOnceInOrderWithAllItsChanges) {
+TEST_P(MetaContract, SubscriberReceivesEachRevisionOnceInOrder) {
   const Revision begin = fixture.begin();
   const std::uint64_t before = fixture.head_version();
   const Revision from = fixture.put("a", "1");
-  Heard from_now;
-  Heard from_start;
+  ChangeRecorder from_now;
+  ChangeRecorder from_start;
   const auto now = fixture.store().follow(from, from_now.listener()).value();
   const auto start = fixture.store().follow(begin, from_start.listener()).value();
   fixture.committed({.operation = "two", .compares = {}, .puts = {{"z", "2"}, {"b", "2"}}, .deletes = {"a", "absent"}});
@@ -224,20 +224,20 @@ TEST_P(MetaContract, AFollowerHearsEachRevisionOnceInOrderWithAllItsChanges) {
   EXPECT_EQ(from_start.all()[1].revision, from + 1);
 }
 
-TEST_P(MetaContract, FollowingFromARevisionThatIsNotThereIsARangeError) {
+TEST_P(MetaContract, FollowingFromFutureRevisionIsRangeError) {
   const Revision now = fixture.put("a", "1");
-  Heard heard;
-  const auto early = fixture.store().follow(now + 1, heard.listener());
+  ChangeRecorder recorder;
+  const auto early = fixture.store().follow(now + 1, recorder.listener());
   ASSERT_FALSE(early);
   EXPECT_EQ(early.error().code, ErrorCode::range);
 }
 
-TEST_P(MetaContract, AnEndedSubscriptionHearsNothing) {
-  Heard heard;
-  fixture.store().follow(fixture.begin(), heard.listener()).value().reset();
+TEST_P(MetaContract, EndedSubscriptionReceivesNothing) {
+  ChangeRecorder recorder;
+  fixture.store().follow(fixture.begin(), recorder.listener()).value().reset();
   fixture.put("a", "1");
   fixture.settle();
-  EXPECT_TRUE(heard.all().empty());
+  EXPECT_TRUE(recorder.all().empty());
 }
 
 // ---- races ------------------------------------------------------------------------------------------------------
@@ -248,13 +248,13 @@ io::Task<void> commit_and_count(MetadataStore& store, Commit commit, std::atomic
   if (outcome && outcome->status == CommitStatus::committed) ++winners;
 }
 
-TEST_P(MetaContract, OfManyCommitsWithTheSameCompareExactlyOneWins) {
+TEST_P(MetaContract, ExactlyOneOfManyConflictingCommitsWins) {
   Revision mod = fixture.put("a", "0");
   for (int round = 0; round < 10; ++round) {
     std::atomic<int> winners = 0;
     std::vector<io::Task<void>> tasks;
     for (int i = 0; i < 12; ++i) {
-      // Each writes a key of its own too: a loser leaves nothing.
+      // Each commit also writes a key of its own, to show that a losing commit writes nothing.
       auto commit = puts({{"a", "x"}, {"by/" + std::to_string(round) + "/" + std::to_string(i), "x"}}, {{"a", mod}});
       tasks.push_back(commit_and_count(fixture.store(), std::move(commit), winners));
     }
@@ -269,8 +269,8 @@ TEST_P(MetaContract, OfManyCommitsWithTheSameCompareExactlyOneWins) {
 
 io::Task<void> count_up(MetadataStore& store, int times, Mutex& mutex, std::set<Revision>& revisions) {
   for (int done = 0; done < times;) {
-    const auto fence = co_await store.barrier();
-    EXPECT_TRUE(fence);
+    const auto barrier = co_await store.barrier();
+    EXPECT_TRUE(barrier);
     Commit commit;
     {
       auto record = store.snapshot().value()->get("counter").value();
@@ -285,11 +285,11 @@ io::Task<void> count_up(MetadataStore& store, int times, Mutex& mutex, std::set<
   }
 }
 
-TEST_P(MetaContract, CountersThatManyRaiseLoseNothingAndFollowersMissNothing) {
+TEST_P(MetaContract, ConcurrentIncrementsAreNotLostAndAllReachSubscribers) {
   const Revision begin = fixture.begin();
   const std::uint64_t before = fixture.head_version();
-  Heard heard;
-  const auto following = fixture.store().follow(begin, heard.listener()).value();
+  ChangeRecorder recorder;
+  const auto following = fixture.store().follow(begin, recorder.listener()).value();
   Mutex mutex;
   std::set<Revision> revisions;
   std::vector<io::Task<void>> tasks;
@@ -300,7 +300,7 @@ TEST_P(MetaContract, CountersThatManyRaiseLoseNothingAndFollowersMissNothing) {
   EXPECT_EQ(fixture.head_version(), before + 180U);
   fixture.settle();
   Revision expected = begin;
-  for (const auto& changes : heard.all()) EXPECT_EQ(changes.revision, ++expected);
+  for (const auto& changes : recorder.all()) EXPECT_EQ(changes.revision, ++expected);
   EXPECT_GE(expected, begin + 180U);
 }
 
@@ -314,7 +314,7 @@ TEST_P(MetaContract, AfterABarrierASnapshotShowsWhatWasAcknowledgedBefore) {
 
 // ---- leases -----------------------------------------------------------------------------------------------------
 
-TEST_P(MetaContract, TheKeysOfALeaseGoWithItAndOtherKeysStay) {
+TEST_P(MetaContract, ReleasingLeaseDeletesOnlyItsKeys) {
   auto lease = fixture.run(fixture.store().lease(std::chrono::seconds(5))).value();
   auto other = fixture.run(fixture.store().lease(std::chrono::seconds(5))).value();
   EXPECT_TRUE(lease->alive());
@@ -327,7 +327,7 @@ TEST_P(MetaContract, TheKeysOfALeaseGoWithItAndOtherKeysStay) {
     fixture.committed(puts(writes));
   }
   fixture.committed(puts({{"freed", "x", lease->id()}, {"theirs", "x", other->id()}}));
-  fixture.committed(puts({{"freed", "x"}}));  // a put without a lease takes the key from the lease
+  fixture.committed(puts({{"freed", "x"}}));  // A put without a lease detaches the key from its lease.
   const LeaseId dead = lease->id();
   lease.reset();
   fixture.settle();

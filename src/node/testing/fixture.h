@@ -1,12 +1,13 @@
-// A whole node on a simulated machine, with short hands for what clients push and pull. For tests only.
+// A test fixture with a whole node on a simulated machine, and helpers for pushing and pulling.
 //
 //   Fixture fixture;
 //   fixture.push_image("team/app", "v1", {"layer"});
 //   fixture.crash(); fixture.start();
 //   EXPECT_EQ(fixture.pull("team/app", "v1"), ...);
 //
-// Background work runs only while virtual time passes: fixture.run_for(), fixture.ticks(n). Collection runs when collect() is
-// called. "alice" may do everything, "bob" may read, "carol" may read and update; the anonymous caller may nothing.
+// Background work runs only while virtual time passes, in run_for() and ticks(). Garbage collection runs only in
+// collect(). The user "alice" may do everything, "bob" may read, "carol" may read and update, and anonymous callers may
+// do nothing.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -44,7 +45,7 @@ inline std::string descriptor(std::string_view type, std::string_view content) {
          std::to_string(content.size()) + "}";
 }
 
-// The body of an image manifest. `more`: further members, beginning with a comma.
+// Returns an image manifest. `more` holds additional JSON members and starts with a comma.
 inline std::string image(std::string_view config, const std::vector<std::string>& layers, std::string_view more = "") {
   std::string list;
   for (const auto& layer : layers) list += (list.empty() ? "" : ",") + descriptor(layer_type, layer);
@@ -60,11 +61,11 @@ inline std::string index(const std::vector<std::string>& manifests) {
          list + "]}";
 }
 
-// What the users of the tests may do, everywhere but in hidden repositories, which only alice sees.
+// The access policy of the test users. Only alice can see hidden repositories.
 class Rights final : public auth::AccessPolicy {
  public:
   std::set<oci::RepositoryName> hidden;
-  std::set<std::string> creators;  // further users who may read and create
+  std::set<std::string> creators;  // Additional users who may read and create.
   bool allows(const auth::Identity& who, auth::Action action, const oci::RepositoryName& where) const override {
     if (who.user == "alice") return true;
     if (hidden.contains(where)) return false;
@@ -78,14 +79,14 @@ class Rights final : public auth::AccessPolicy {
 inline Options small_options() {
   Options options;
   options.root = "/data";
-  options.gc_delay = std::chrono::seconds(8);  // a tick is a second
+  options.gc_delay = std::chrono::seconds(8);  // Makes a GC tick one second long.
   options.gc_interval = std::chrono::hours(24 * 365);
   options.own_metadata_thread = false;
   return options;
 }
 inline constexpr io::Duration tick = std::chrono::seconds(1);
 
-// Gives its bytes, then waits for `pause` of virtual time, then fails or ends.
+// Yields its bytes, waits for `pause` of virtual time, and then fails if `breaks` is set or else ends.
 class SlowSource final : public io::ByteSource {
  public:
   SlowSource(std::string bytes, io::Duration pause, bool breaks)
@@ -105,7 +106,7 @@ inline io::Task<Result<std::size_t>> SlowSource::read(Bytes out) {
     co_return count;
   }
   HANSA_CO_CHECK(co_await io::sleep_for(pause_));
-  if (breaks_) co_return make_error(ErrorCode::disconnected, "the client went away");
+  if (breaks_) co_return make_error(ErrorCode::disconnected, "the client disconnected");
   co_return std::size_t{0};
 }
 
@@ -132,7 +133,7 @@ class Fixture {
     sim::run(world, executor, node->stop());
     node.reset();
   }
-  // Ends the process at once; the machine is on again afterwards.
+  // Simulates an abrupt end of the process with the given data loss. The disk is usable again afterwards.
   void end(sim::Loss loss) {
     disk.stop(loss);
     if (node) stop();
@@ -152,7 +153,7 @@ class Fixture {
   }
 
   void run_for(io::Duration duration) { world.run_for(duration); }
-  // Past the beginnings of `n` more ticks.
+  // Runs until `n` more GC ticks have begun.
   void ticks(int n) { run_for(tick * n + std::chrono::milliseconds(20 * n)); }
   void collect() {
     auto done = run(node->collect());
@@ -168,7 +169,7 @@ class Fixture {
   auth::Access as(std::string user) const { return {auth::Identity{.user = std::move(user), .groups = {}}, rights}; }
   auth::Access alice() const { return as("alice"); }
   auth::Access bob() const { return as("bob"); }
-  auth::Access nobody() const { return as(""); }
+  auth::Access anonymous() const { return as(""); }
 
   // ---- pushes -----------------------------------------------------------------------------------------------------
 
@@ -197,7 +198,7 @@ class Fixture {
   Result<registry::ManifestPushed> put(std::string_view repository, std::string_view reference, std::string body) {
     return put(repository, manifest(reference, std::move(body)));
   }
-  // By its digest when `tag` is empty. Returns the body.
+  // Pushes an image under `tag`, or by digest if `tag` is empty. Returns the manifest.
   std::string push_image(std::string_view repository, std::string_view tag, const std::vector<std::string>& layers,
                          std::string_view more = "") {
     const std::string config = "{}";
@@ -214,7 +215,7 @@ class Fixture {
 
   // ---- pulls ------------------------------------------------------------------------------------------------------
 
-  // The bytes, or the error as text.
+  // Return the content, or the name of the error code.
   std::string pull(std::string_view repository, std::string_view reference) {
     auto got = run(registry().get_manifest(alice(), name(repository), ref(reference)));
     return got ? *got->body : std::string(to_string(got.error().code));
@@ -243,7 +244,7 @@ class Fixture {
   Options options_;
 };
 
-// An expectation on the outcome of a use case.
+// Checks that `result` is an error with the given code and, if specified, subject.
 template <class T>
 ::testing::AssertionResult fails_with(const Result<T>& result, ErrorCode code, Subject subject = Subject::none) {
   if (result) return ::testing::AssertionFailure() << "succeeded";

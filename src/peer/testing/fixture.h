@@ -1,4 +1,4 @@
-// For tests: two members that talk over loopback HTTP, plain or with TLS. Not part of the room's library.
+// Test fixtures with two members that communicate over loopback HTTP, with or without TLS.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -11,8 +11,8 @@
 
 namespace hansa::peer {
 
-struct Called {
-  ErrorCode code = ErrorCode::internal;  // with message
+struct CallOutcome {
+  ErrorCode code = ErrorCode::internal;  // Meaningful only if the call failed.
   Subject subject = Subject::none;
   std::string message;
   std::string result;
@@ -21,7 +21,7 @@ struct Called {
 };
 
 inline io::Task<void> call_peer(io::PeerNetwork* peers, std::string to, io::PeerRequest request, io::Duration limit,
-                                Called* called) {
+                                CallOutcome* called) {
   auto answer = co_await io::with_deadline(limit, peers->call(io::NodeId(to), std::move(request)));
   if (!answer) {
     *called = {answer.error().code, answer.error().subject, answer.error().message, {}, false, {}};
@@ -35,7 +35,7 @@ inline io::Task<void> call_peer(io::PeerNetwork* peers, std::string to, io::Peer
   if (!text) called->message = describe(text.error());
 }
 
-inline io::Task<Result<io::PeerResponse>> answer_verbs(io::NodeId from, io::PeerRequest request) {
+inline io::Task<Result<io::PeerResponse>> test_handler(io::NodeId from, io::PeerRequest request) {
   if (request.verb == "slow") HANSA_CO_CHECK(co_await io::sleep_for(std::chrono::seconds(1)));
   if (request.verb == "fail") co_return make_error(ErrorCode::precondition, Subject::upload, "not \"now\"\n");
   if (request.verb == "reverse") {
@@ -46,10 +46,11 @@ inline io::Task<Result<io::PeerResponse>> answer_verbs(io::NodeId from, io::Peer
   co_return io::PeerResponse{from.value() + " " + request.arguments, nullptr};
 }
 
-// Members "one" and "two"; "two" is asked.
+// Runs members "one" and "two". Only "two" listens.
 class HttpFixture {
  public:
-  explicit HttpFixture(std::optional<PeerTls> tls = std::nullopt, std::size_t remembered = 65'536) : tls_(std::move(tls)) {
+  explicit HttpFixture(std::optional<PeerTls> tls = std::nullopt, std::size_t remembered = 65'536)
+      : tls_(std::move(tls)) {
     two_ = member("two", "secret", remembered);
     http::ServerOptions options;
     options.tls = two_->server_tls();
@@ -59,7 +60,7 @@ class HttpFixture {
                                  co_return "welcome " + request;
                                }),
                                log_);
-    HANSA_ASSERT(server.has_value(), "a loopback port can be had");
+    HANSA_ASSERT(server.has_value(), "failed to listen on a loopback port");
     server_ = std::move(*server);
     address_ = "127.0.0.1:" + std::to_string(server_->port());
     one_ = member("one", "secret", remembered);
@@ -77,12 +78,12 @@ class HttpFixture {
                                  .tls = tls_,
                                  .identity_suffix = "",
                                  .limits = {},
-                                 .remembered_calls = remembered},
+                                 .replay_capacity = remembered},
                                 [this](io::NodeId to) -> std::optional<std::string> {
                                   if (to.value() == "three") return std::nullopt;
                                   return address_;
                                 });
-    HANSA_ASSERT(made.has_value(), "the files of a test are good");
+    HANSA_ASSERT(made.has_value(), "failed to load the test certificates");
     return std::move(*made);
   }
   HttpPeers& one() { return *one_; }
@@ -104,7 +105,7 @@ class HttpFixture {
 };
 
 struct TlsFilesOfTwo {
-  http::test::TlsDirectory directory;  // its certificate is its own authority
+  http::test::TlsDirectory directory;  // The certificate is self-signed and serves as the CA.
   http::test::Identity identity_of_two{"two"};
   TlsFilesOfTwo() { identity_of_two.write(directory.files.certificate, directory.files.key); }
 };

@@ -1,4 +1,5 @@
-// A client's body that does something at a byte, and breaks off there if it is told to. For tests only.
+// InterruptibleBody is a request body for tests. It calls `at_point` when `point` bytes have been read and, if `breaks`
+// is set, fails there.
 #pragma once
 
 #include <algorithm>
@@ -11,20 +12,20 @@
 
 namespace hansa::registry::testing {
 
-class BodyWithAPoint final : public io::ByteSource {
+class InterruptibleBody final : public io::ByteSource {
  public:
-  BodyWithAPoint(const std::string& text, std::size_t point, std::function<void()> at_point, bool breaks = false)
+  InterruptibleBody(const std::string& text, std::size_t point, std::function<void()> at_point, bool breaks = false)
       : text_(text), point_(point), at_point_(std::move(at_point)), breaks_(breaks) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     if (at_ >= point_ && at_point_) std::exchange(at_point_, nullptr)();
-    if (at_ >= point_ && breaks_) co_return make_error(ErrorCode::disconnected, "the client went away");
+    if (at_ >= point_ && breaks_) co_return make_error(ErrorCode::disconnected, "the client disconnected");
     const std::size_t end = at_ < point_ ? point_ : text_.size();
     const std::size_t count = std::min({out.size(), end - at_, piece});
     std::copy_n(as_bytes(text_).begin() + static_cast<std::ptrdiff_t>(at_), count, out.begin());
     at_ += count;
-    HANSA_CO_CHECK(
-        co_await io::sleep_for(std::chrono::milliseconds(1)));  // a client's link, so that the peer's keeps up
+    // Limits the client's speed, so that the relay to the peer can keep pace.
+    HANSA_CO_CHECK(co_await io::sleep_for(std::chrono::milliseconds(1)));
     co_return count;
   }
 

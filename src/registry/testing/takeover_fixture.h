@@ -1,4 +1,5 @@
-// ClusterTakeover: three members, an upload through any of them, and their ends. For tests only.
+// ClusterTakeover is a test fixture with three nodes. Its helpers send upload requests through any node and make nodes
+// fail.
 #pragma once
 
 #include "registry/testing/test_cluster.h"
@@ -13,9 +14,11 @@ class ClusterTakeover : public ::testing::Test {
  protected:
   void SetUp() override { fixture.settle(); }
   std::string begin(const std::string& at) {
-    return fixture[at].run(fixture[at].registry->begin_upload(fixture[at].alice(), repository, oci::Algorithm::sha256))->session;
+    return fixture[at]
+        .run(fixture[at].registry->begin_upload(fixture[at].alice(), repository, oci::Algorithm::sha256))
+        ->session;
   }
-  // An upload of "abc" through n1, which is cut off then; n2 has taken it up.
+  // Uploads "abc" through n1, isolates n1, and triggers a takeover with a request to n2.
   std::string begin_and_cut_off() {
     using namespace std::chrono_literals;
     auto session = begin("n1");
@@ -33,24 +36,26 @@ class ClusterTakeover : public ::testing::Test {
     io::MemorySource source(as_bytes(text));
     std::optional<ChunkRange> range;
     if (first) range = ChunkRange{.first = *first, .last = *first + text.size() - 1};
-    return fixture[at].run(fixture[at].registry->append_upload(fixture[at].alice(), repository, session, range, source));
+    return fixture[at].run(
+        fixture[at].registry->append_upload(fixture[at].alice(), repository, session, range, source));
   }
   Result<void> finish(const std::string& at, const std::string& session, const std::string& whole,
                       const std::string& rest = "") {
     io::MemorySource source(as_bytes(rest));
-    return fixture[at].run(
-        fixture[at].registry->finish_upload(fixture[at].alice(), repository, session, std::nullopt, source, digest(whole)));
+    return fixture[at].run(fixture[at].registry->finish_upload(fixture[at].alice(), repository, session, std::nullopt,
+                                                               source, digest(whole)));
   }
   static std::uint64_t received(const Result<UploadStatus>& answer) {
     EXPECT_TRUE(answer) << describe(answer.error());
     return answer ? answer->received : 0;
   }
-  // The process ends without a word; the others have noticed.
+  // Stops a node without warning and waits until the others have noticed.
   void lose(const std::string& id, bool lease_ended = true) {
     fixture.stop(id, lease_ended);
     fixture.shared.world.run_for(2s);
   }
-  std::string keeper() { return fixture["n2"].asked["relay.append"] > 0 ? "n2" : "n3"; }
+  // Returns the node to which n1 relayed the upload.
+  std::string relay_peer() { return fixture["n2"].asked["relay.append"] > 0 ? "n2" : "n3"; }
   std::string other(const std::string& id) { return id == "n2" ? "n3" : "n2"; }
 
   const oci::RepositoryName repository = name("team/app");

@@ -1,18 +1,18 @@
-// Several members of a cluster in one world: one catalog that all share, and for each member its own way to it, its
-// own disk of blobs, its own registry, and a wire to the others. For tests only.
+// TestCluster runs several cluster members in one simulated world. Each member has its own blob store, registry and
+// connection to the shared metadata store, and can reach the others over a simulated network.
 //
-//   TestCluster fixture(3);                       // n1, n2, n3; W = 2
+//   TestCluster fixture(3);                  // Nodes n1, n2 and n3. A write needs two replicas.
 //   fixture["n1"].push_blob("team/app", "text");
 //   fixture["n2"].pull_blob("team/app", digest("text"));
-//   fixture["n1"].store.reachable = false;       // it has lost the metadata store
-//   fixture.stop("n3");                          // its process ends, its disk and its record stay
+//   fixture["n1"].store.reachable = false;   // Disconnects n1 from the metadata store.
+//   fixture.stop("n3");                      // Ends the process, but keeps its disk and its node record.
 //
-// Every member's view is the one SQLite file, so views never lag here; that is meta/etcd's own matter.
+// All members use the same SQLite file as their view, so views never lag. The tests of meta/etcd cover lagging views.
 #pragma once
 
 #include "blob/disk/disk_store.h"
-#include "catalog/testing/fixture.h"
 #include "catalog/plan/member_plan.h"
+#include "catalog/testing/fixture.h"
 #include "cluster/membership/members.h"
 #include "node/testing/fixture.h"
 #include "registry/service.h"
@@ -26,23 +26,23 @@ using node::testing::image;
 using node::testing::name;
 using node::testing::ref;
 
-// One member's way to the shared store.
-class Gate final : public meta::MetadataStore {
+// One member's connection to the shared metadata store. Tests can disconnect it.
+class StoreConnection final : public meta::MetadataStore {
  public:
-  explicit Gate(catalog::testing::Fixture& shared) : shared_(shared) {}
+  explicit StoreConnection(catalog::testing::Fixture& shared) : shared_(shared) {}
   bool reachable = true;
-  std::uint64_t commits = 0;  // that were tried
+  std::uint64_t commits = 0;  // Includes failed attempts.
   std::uint64_t barriers = 0;
 
   Result<std::unique_ptr<meta::Snapshot>> snapshot() override { return shared_.store->snapshot(); }
-  io::Task<Result<meta::Fence>> barrier() override {
+  io::Task<Result<meta::BarrierResult>> barrier() override {
     ++barriers;
-    if (!reachable) co_return away();
+    if (!reachable) co_return unreachable_error();
     co_return co_await shared_.store->barrier();
   }
   io::Task<Result<meta::CommitOutcome>> commit(meta::Commit commit) override {
     ++commits;
-    if (!reachable) co_return away();
+    if (!reachable) co_return unreachable_error();
     co_return co_await shared_.store->commit(std::move(commit));
   }
   Result<std::unique_ptr<meta::Subscription>> follow(meta::Revision from,
@@ -52,10 +52,13 @@ class Gate final : public meta::MetadataStore {
   io::Task<Result<std::unique_ptr<meta::Lease>>> lease(io::Duration ttl) override { return shared_.store->lease(ttl); }
 
  private:
-  static Error away() { return make_error(ErrorCode::unavailable, "the metadata store cannot be reached"); }
+  static Error unreachable_error() {
+    return make_error(ErrorCode::unavailable, "the metadata store cannot be reached");
+  }
   catalog::testing::Fixture& shared_;
 };
 
+// One node of a TestCluster.
 class Member {
  public:
   Member(catalog::testing::Fixture& shared, sim::SimNetwork& network, const std::string& id)
@@ -79,43 +82,43 @@ class Member {
     options.node = id_;
     options.disk = "disk-" + id_.substr(1);
     options.verify_every = verify_every;
-    options.max_quarantined = 100;  // as a member has it
+    options.max_quarantined = 100;  // The value that cluster members use.
     options.current_tick = [this] { return catalog->newest_tick(); };
     options.on_corrupt = [this](const oci::Digest& digest) { damaged.push_back(digest); };
     blobs = opened(blob::disk::DiskBlobStore::open(disk, clock, random, log, std::move(options)));
     members = opened(cluster::Members::open(store, *catalog, io::NodeId(id_)));
     peer = std::make_unique<sim::SimPeer>(network_, io::NodeId(id_), executor);
-    copies = std::make_unique<cluster::Copies>(cluster::Copies::Ports{.peers = *peer,
-                                                                      .members = *members,
-                                                                      .blobs = *blobs,
-                                                                      .catalog = *catalog,
-                                                                      .clock = clock,
-                                                                      .random = random,
-                                                                      .log = log});
-    pulses = std::make_unique<cluster::HeartbeatMonitor>(*peer, *members, clock);
+    replication = std::make_unique<cluster::BlobReplication>(cluster::BlobReplication::Ports{.peers = *peer,
+                                                                                             .members = *members,
+                                                                                             .blobs = *blobs,
+                                                                                             .catalog = *catalog,
+                                                                                             .clock = clock,
+                                                                                             .random = random,
+                                                                                             .log = log});
+    heartbeats = std::make_unique<cluster::HeartbeatMonitor>(*peer, *members, clock);
     relays = std::make_unique<cluster::Relays>(cluster::Relays::Ports{.peers = *peer,
-                                                                      .copies = *copies,
-                                                                      .pulses = *pulses,
+                                                                      .replication = *replication,
+                                                                      .heartbeats = *heartbeats,
                                                                       .blobs = *blobs,
                                                                       .clock = clock,
                                                                       .random = random,
                                                                       .log = log});
-    sources = std::make_unique<cluster::RedirectSelector>(*members, *pulses, clock, cluster::Route::redirect);
+    redirects = std::make_unique<cluster::RedirectSelector>(*members, *heartbeats, clock, cluster::Route::redirect);
     registry = make_registry(*catalog, *blobs, random, log, {.secret = "the cluster's", .max_uploads = max_uploads},
-                             ClusterParts{.copies = *copies,
-                                          .relays = *relays,
-                                          .peers = *peer,
-                                          .members = *members,
-                                          .pulses = *pulses,
-                                          .sources = *sources,
-                                          .node = id_});
+                             ClusterDependencies{.replication = *replication,
+                                                 .relays = *relays,
+                                                 .peers = *peer,
+                                                 .members = *members,
+                                                 .heartbeats = *heartbeats,
+                                                 .redirects = *redirects,
+                                                 .node = id_});
     cluster::PeerDispatch dispatch;
-    copies->serve(dispatch);
+    replication->serve(dispatch);
     relays->serve(dispatch);
-    pulses->serve(dispatch, "boot");
+    heartbeats->serve(dispatch, "boot");
     scope = std::make_unique<io::TaskScope>(executor);
-    copies->run(*scope);
-    executor.post([this] { pulses->run(*scope); });
+    replication->run(*scope);
+    executor.post([this] { heartbeats->run(*scope); });
     registry->serve(dispatch);
     peer->serve([this, dispatch](io::NodeId from, io::PeerRequest request) {
       ++asked[request.verb];
@@ -127,10 +130,10 @@ class Member {
     sim::run(shared_.world, executor, scope->close());
     sim::run(shared_.world, executor, peer->close());
     registry.reset();
-    sources.reset();
+    redirects.reset();
     relays.reset();
-    pulses.reset();
-    copies.reset();
+    heartbeats.reset();
+    replication.reset();
     peer.reset();
     members.reset();
     blobs.reset();
@@ -145,7 +148,7 @@ class Member {
   auth::Access as(std::string user) const { return {auth::Identity{.user = std::move(user), .groups = {}}, rights}; }
   auth::Access alice() const { return as("alice"); }
 
-  // ---- what clients do --------------------------------------------------------------------------------------------
+  // ---- Client requests ----
 
   Result<void> push_blob(std::string_view repository, const std::string& content) {
     io::MemorySource source(as_bytes(content));
@@ -154,10 +157,10 @@ class Member {
   Result<ManifestPushed> push_manifest(std::string_view repository, std::string_view reference, std::string body) {
     return run(registry->put_manifest(alice(), name(repository), node::testing::Fixture::manifest(reference, body)));
   }
-  Result<BlobContent> ask_blob(std::string_view repository, const oci::Digest& wanted, BlobPull pull) {
+  Result<BlobContent> get_blob(std::string_view repository, const oci::Digest& wanted, BlobPull pull) {
     return run(registry->get_blob(alice(), name(repository), wanted, std::move(pull)));
   }
-  // The bytes, or the error as text.
+  // Returns the blob's content, or the name of the error code.
   std::string pull_blob(std::string_view repository, const oci::Digest& wanted) {
     auto got = run(registry->get_blob(alice(), name(repository), wanted));
     return got ? run(read_all(got->reader)) : std::string(to_string(got.error().code));
@@ -187,28 +190,28 @@ class Member {
   sim::SimDisk disk;
   sim::SimRandom random;
   NullLogger log;
-  Gate store;
+  StoreConnection store;
   std::shared_ptr<node::testing::Rights> rights = std::make_shared<node::testing::Rights>();
-  io::Duration verify_every = std::chrono::hours(24);  // of the next start
-  std::vector<oci::Digest> damaged;                    // as found and told
-  std::map<std::string, int> asked;                    // by the others, by verb
-  std::size_t max_uploads = 1000;                      // from the next start on
+  io::Duration verify_every = std::chrono::hours(24);  // Takes effect at the next start().
+  std::vector<oci::Digest> damaged;                    // The blobs that the store has reported as corrupt.
+  std::map<std::string, int> asked;                    // The number of peer requests received, by verb.
+  std::size_t max_uploads = 1000;                      // Takes effect at the next start().
   std::unique_ptr<meta::Lease> alive;
   std::unique_ptr<catalog::Catalog> catalog;
   std::unique_ptr<blob::disk::DiskBlobStore> blobs;
   std::unique_ptr<cluster::Members> members;
   std::unique_ptr<sim::SimPeer> peer;
-  std::unique_ptr<cluster::Copies> copies;
-  std::unique_ptr<cluster::HeartbeatMonitor> pulses;
+  std::unique_ptr<cluster::BlobReplication> replication;
+  std::unique_ptr<cluster::HeartbeatMonitor> heartbeats;
   std::unique_ptr<cluster::Relays> relays;
   std::unique_ptr<io::TaskScope> scope;
-  std::unique_ptr<cluster::RedirectSelector> sources;
+  std::unique_ptr<cluster::RedirectSelector> redirects;
   std::unique_ptr<RegistryService> registry;
 
  private:
   template <class T>
   static T opened(Result<T> result) {
-    HANSA_ASSERT(result.has_value(), "the bed can be opened");
+    HANSA_ASSERT(result.has_value(), "failed to open a component of the test cluster");
     return *std::move(result);
   }
   const std::string id_;
@@ -240,14 +243,14 @@ class TestCluster {
     });
   }
   Member& operator[](const std::string& id) { return *members_.at(id); }
-  // The process ends and the lease with it; others see it when `seen`.
-  void stop(const std::string& id, bool seen = true) {
+  // Ends the node's process. If `expire_lease` is set, also waits until its liveness lease is gone.
+  void stop(const std::string& id, bool expire_lease = true) {
     (*this)[id].stop();
-    if (!seen) return;
+    if (!expire_lease) return;
     (*this)[id].alive.reset();
     shared.world.run_until([&] { return shared.now().mod_of(catalog::keys::alive(id)).value() == 0; });
   }
-  // Every process ends, the view's tables are dropped and filled anew, and all start again.
+  // Stops all nodes, drops and rebuilds the view's tables, and starts the nodes again.
   void rebuild_view() {
     for (auto& [id, member] : members_) stop(id, false);
     for (auto& [id, member] : members_) member->alive.reset();
@@ -258,24 +261,24 @@ class TestCluster {
       member->start();
     }
   }
-  // The members' marks say that they hold everything that is named, `but` apart.
-  void mark(const std::string& id, std::vector<oci::Digest> but = {}) {
+  // Publishes a watermark that covers every referenced blob except `exceptions`.
+  void publish_watermark(const std::string& id, std::vector<oci::Digest> exceptions = {}) {
     auto view = shared.now();
-    catalog::ReplicationWatermark mark;
-    mark.disk = "disk-" + id.substr(1);
-    mark.at[view.layout().value()->record.number] = view.revision();
-    mark.but = std::move(but);
-    shared.must([&](const catalog::Planning& p) { return plan_hold(p, id, "boot-" + id, mark); });
+    catalog::ReplicationWatermark watermark;
+    watermark.disk = "disk-" + id.substr(1);
+    watermark.at[view.layout().value()->record.number] = view.revision();
+    watermark.exceptions = std::move(exceptions);
+    shared.must([&](const catalog::Planning& p) { return plan_put_watermark(p, id, "boot-" + id, watermark); });
   }
-  // The members have heard of each other lately.
-  void settle() { shared.world.run_for(cluster::pulse_life); }
+  // Runs until the members have exchanged heartbeats.
+  void settle() { shared.world.run_for(cluster::heartbeat_ttl); }
   void tick(int times = 1) { shared.tick(times); }
-  std::size_t copies_of(const oci::Digest& wanted) {
+  std::size_t replica_count(const oci::Digest& wanted) {
     std::size_t count = 0;
     for (auto& [id, member] : members_) count += member->has_file(wanted) ? 1 : 0;
     return count;
   }
-  // How often a verb was asked, of all members.
+  // Returns how many peer requests with this verb all members have received.
   int asked(const std::string& verb) {
     int count = 0;
     for (auto& [id, member] : members_) count += member->asked[verb];

@@ -1,4 +1,4 @@
-// Uploads of more than a buffer on one node: their bytes are gathered and go past the page cache (ADR 12).
+// Tests uploads larger than one buffer on a single node, which are batched and written with direct I/O (ADR 12).
 #include "blob/disk/blob_paths.h"
 #include "node/testing/fixture.h"
 #include "registry/upload/upload_buffers.h"
@@ -8,13 +8,13 @@ namespace {
 
 using registry::large_upload_buffer;
 
-// As a socket gives them: in pieces that fit nothing. It may break off after the last.
-class Dribble final : public io::ByteSource {
+// Returns the text in unaligned pieces, as a socket does. If `breaks` is set, it fails after the last piece.
+class FragmentedSource final : public io::ByteSource {
  public:
-  Dribble(std::string_view text, bool breaks) : rest_(as_bytes(text)), breaks_(breaks) {}
+  FragmentedSource(std::string_view text, bool breaks) : rest_(as_bytes(text)), breaks_(breaks) {}
   io::Task<Result<std::size_t>> read(Bytes out) override {
     HANSA_CO_TRY(const std::size_t got, co_await rest_.read(out.first(std::min<std::size_t>(out.size(), 14'481))));
-    if (got == 0 && breaks_) co_return make_error(ErrorCode::disconnected, "the client went away");
+    if (got == 0 && breaks_) co_return make_error(ErrorCode::disconnected, "the client disconnected");
     co_return got;
   }
 
@@ -26,13 +26,14 @@ class Dribble final : public io::ByteSource {
 class LargeUploads : public ::testing::Test {
  protected:
   Result<registry::UploadStatus> append(std::size_t first, std::size_t end, bool breaks = false) {
-    Dribble source(std::string_view(text).substr(first, end - first), breaks);
+    FragmentedSource source(std::string_view(text).substr(first, end - first), breaks);
     const registry::ChunkRange range{first, end - 1};
     return fixture.run(fixture.registry().append_upload(fixture.alice(), repository, session, range, source));
   }
   Result<void> finish() {
-    Dribble nothing("", false);
-    return fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, nothing, digest(text)));
+    FragmentedSource nothing("", false);
+    return fixture.run(
+        fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, nothing, digest(text)));
   }
 
   Fixture fixture;
@@ -42,7 +43,7 @@ class LargeUploads : public ::testing::Test {
       fixture.run(fixture.registry().begin_upload(fixture.alice(), repository, oci::Algorithm::sha256)).value().session;
 };
 
-TEST_F(LargeUploads, AreWrittenABufferAtATimeHoweverTheyCome) {
+TEST_F(LargeUploads, AreWrittenInWholeBuffers) {
   const auto before = fixture.disk.calls(sim::Call::write);
   ASSERT_TRUE(append(0, text.size()));
   EXPECT_EQ(fixture.disk.calls(sim::Call::write) - before, 4U);
@@ -50,7 +51,7 @@ TEST_F(LargeUploads, AreWrittenABufferAtATimeHoweverTheyCome) {
   EXPECT_TRUE(fixture.pull_blob("team/app", digest(text)) == text);
 }
 
-TEST_F(LargeUploads, KeepWhatWasGatheredWhenTheBodyBreaksOff) {
+TEST_F(LargeUploads, KeepBufferedBytesWhenBodyIsInterrupted) {
   const std::size_t cut = large_upload_buffer + 100'001;
   EXPECT_TRUE(fails_with(append(0, cut, true), ErrorCode::disconnected));
   EXPECT_EQ(fixture.run(fixture.registry().upload_status(fixture.alice(), repository, session))->received, cut);
@@ -59,16 +60,17 @@ TEST_F(LargeUploads, KeepWhatWasGatheredWhenTheBodyBreaksOff) {
   EXPECT_TRUE(fixture.pull_blob("team/app", digest(text)) == text);
 }
 
-// Also after a chunk that ends amidst a block.
-TEST_F(LargeUploads, AreCheckedByTheirFirstReaderSinceNobodyHasSeenWhatTheDiskKept) {
+// Direct I/O bypasses the page cache, so the stored bytes are unverified. The first chunk ends in the middle of a
+// block.
+TEST_F(LargeUploads, AreVerifiedOnFirstRead) {
   ASSERT_TRUE(append(0, 1001));
   ASSERT_TRUE(append(1001, text.size()));
   ASSERT_TRUE(finish());
-  fixture.disk.flip(blob::disk::Layout("/data").file(digest(text)), large_upload_buffer + 5);
+  fixture.disk.flip(blob::disk::BlobPaths("/data").file(digest(text)), large_upload_buffer + 5);
   EXPECT_EQ(fixture.pull_blob("team/app", digest(text)).substr(0, 20), "corrupt");
 }
 
-TEST_F(LargeUploads, GoOnAfterTheLastWholeBufferWhenAWriteFails) {
+TEST_F(LargeUploads, ResumeAfterLastWholeBufferWhenWriteFails) {
   fixture.disk.fail({.call = sim::Call::write, .nth = 2, .code = ErrorCode::out_of_space});
   EXPECT_TRUE(fails_with(append(0, text.size()), ErrorCode::out_of_space));
   ASSERT_TRUE(append(large_upload_buffer, text.size()));

@@ -1,5 +1,7 @@
-// RewindSource: a body whose beginning is kept, so that it can be sent to another member while no more than that was
-// taken. Not thread-safe; what is lent outlives it.
+// RewindSource buffers the start of a request body, so that the request can be retried on another node if only that
+// part has been read.
+//
+// Thread safety: none. The wrapped source must outlive this object.
 #pragma once
 
 #include <algorithm>
@@ -9,42 +11,42 @@
 
 namespace hansa::registry {
 
-inline constexpr std::size_t rewind_limit = 64 * KiB;  // bytes of a body that are kept
+inline constexpr std::size_t rewind_limit = 64 * KiB;  // The maximum number of bytes to buffer.
 
 class RewindSource final : public io::ByteSource {
  public:
   explicit RewindSource(io::ByteSource& inner) : inner_(inner) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
-    if (at_ < kept_.size()) {
-      const std::size_t count = std::min(out.size(), kept_.size() - at_);
-      std::copy_n(kept_.begin() + static_cast<std::ptrdiff_t>(at_), count, out.begin());
-      at_ += count;
+    if (position_ < buffer_.size()) {
+      const std::size_t count = std::min(out.size(), buffer_.size() - position_);
+      std::copy_n(buffer_.begin() + static_cast<std::ptrdiff_t>(position_), count, out.begin());
+      position_ += count;
       co_return count;
     }
     HANSA_CO_TRY(const std::size_t count, co_await inner_.read(out));
-    if (!whole_ || kept_.size() + count > rewind_limit) {
-      whole_ = false;
-      kept_ = {};
-      at_ = 0;
+    if (!rewindable_ || buffer_.size() + count > rewind_limit) {
+      rewindable_ = false;
+      buffer_ = {};
+      position_ = 0;
       co_return count;
     }
-    kept_.insert(kept_.end(), out.begin(), out.begin() + static_cast<std::ptrdiff_t>(count));
-    at_ = kept_.size();
+    buffer_.insert(buffer_.end(), out.begin(), out.begin() + static_cast<std::ptrdiff_t>(count));
+    position_ = buffer_.size();
     co_return count;
   }
 
-  // The next read begins anew. False: more was taken than is kept.
+  // Makes the next read start at the beginning. Returns false if more than rewind_limit bytes have been read.
   bool rewind() {
-    if (whole_) at_ = 0;
-    return whole_;
+    if (rewindable_) position_ = 0;
+    return rewindable_;
   }
 
  private:
   io::ByteSource& inner_;
-  std::vector<std::byte> kept_;
-  std::size_t at_ = 0;  // in what is kept
-  bool whole_ = true;   // everything that was taken is kept
+  std::vector<std::byte> buffer_;
+  std::size_t position_ = 0;  // The read position in the buffer.
+  bool rewindable_ = true;    // The buffer contains every byte read so far.
 };
 
 }  // namespace hansa::registry

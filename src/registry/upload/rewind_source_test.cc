@@ -11,11 +11,11 @@ namespace {
 
 class RewindSourceTest : public ::testing::Test {
  protected:
-  // At most so many bytes, as many reads as it takes.
-  std::string take(io::ByteSource& source, std::size_t most, std::size_t piece) {
+  // Reads up to `limit` bytes in reads of at most `piece` bytes.
+  std::string take(io::ByteSource& source, std::size_t limit, std::size_t piece) {
     std::string out;
-    while (out.size() < most) {
-      std::string buffer(std::min(piece, most - out.size()), '\0');
+    while (out.size() < limit) {
+      std::string buffer(std::min(piece, limit - out.size()), '\0');
       const Bytes bytes(reinterpret_cast<std::byte*>(buffer.data()), buffer.size());
       const std::size_t got = sim::run(world, executor, source.read(bytes)).value();
       if (got == 0) break;
@@ -28,20 +28,20 @@ class RewindSourceTest : public ::testing::Test {
   sim::SimExecutor executor{world, "loop"};
 };
 
-TEST_F(RewindSourceTest, WhatWasTakenIsGivenAgainAndThenTheRest) {
+TEST_F(RewindSourceTest, ReplaysBufferedBytesAndThenContinues) {
   const std::string text = "0123456789";
   io::MemorySource body(as_bytes(text));
   RewindSource source(body);
   EXPECT_EQ(take(source, 4, 3), "0123");
   ASSERT_TRUE(source.rewind());
   EXPECT_EQ(take(source, 100, 3), text);
-  ASSERT_TRUE(source.rewind()) << "also after its end";
+  ASSERT_TRUE(source.rewind()) << "rewinding works after the end";
   EXPECT_EQ(take(source, 2, 1), "01");
-  ASSERT_TRUE(source.rewind()) << "also from the middle of what is kept";
+  ASSERT_TRUE(source.rewind()) << "rewinding works in the middle of a replay";
   EXPECT_EQ(take(source, 100, 7), text);
 }
 
-TEST_F(RewindSourceTest, MoreThanItKeepsGoesOnAndCannotBeGivenAgain) {
+TEST_F(RewindSourceTest, CannotRewindBeyondLimit) {
   const std::string text(rewind_limit + 1000, 'x');
   io::MemorySource body(as_bytes(text));
   RewindSource source(body);

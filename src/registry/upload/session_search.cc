@@ -10,17 +10,17 @@
 namespace hansa::registry {
 namespace {
 
-Error nobody_has_it() {
+Error no_claim_error() {
   return make_error(ErrorCode::not_found, Subject::upload,
-                    "no member has this upload: it ended, expired, or was lost with its member; start a new one");
+                    "no node has this upload: it ended, expired, or was lost with its node; start a new one");
 }
 
-Error not_asked(const std::string& members) {
+Error unreachable_peers_error(const std::string& members) {
   return make_error(ErrorCode::unavailable, Subject::upload,
-                    "the member that may have this upload does not answer now; try again later (" + members + ")");
+                    "a node that may have this upload is not responding; try again later (" + members + ")");
 }
 
-std::optional<SessionClaim> read_claim(io::NodeId node, const std::string& text) {
+std::optional<SessionClaim> decode_claim(io::NodeId node, const std::string& text) {
   const auto json = nlohmann::json::parse(text, nullptr, false);
   if (!json.is_object()) return std::nullopt;
   const auto term = cluster::number_in(json, "term");
@@ -39,53 +39,54 @@ std::optional<SessionChoice> choose_owner(const std::vector<SessionClaim>& claim
   };
   SessionChoice choice{.best = *std::ranges::max_element(claims, {}, rank)};
   const auto differs = [&choice](const SessionClaim& claim) { return claim.received != choice.best.received; };
-  choice.unsure = choice.best.node != opened_by || std::ranges::any_of(claims, differs);
-  // A greater one would make what the others keep worth nothing, before the next copy is made; but who has taken it up
-  // before may only be slow, and go on with it.
-  choice.next_term = choice.best.term + (choice.unsure || choice.best.term > 0 ? 1 : 0);
+  choice.offset_unconfirmed = choice.best.node != opened_by || std::ranges::any_of(claims, differs);
+  // A new term invalidates the other nodes' replicas before a new one exists, so it is avoided if possible. It is
+  // needed after an earlier takeover, because that owner may merely be slow and could continue.
+  choice.next_term = choice.best.term + (choice.offset_unconfirmed || choice.best.term > 0 ? 1 : 0);
   return choice;
 }
 
-// ---- what the members have ----------------------------------------------------------------------------------------
+// ---- Collecting claims ----
 
-struct SessionSearch::Heard {
+struct SessionSearch::PeerClaims {
   std::vector<SessionClaim> claims;
-  std::string silent_now;   // answers pings, and not this
-  std::string silent;       // its lease stands
-  bool comes_back = false;  // one that did not answer said that it stops
+  std::string responsive_errors;  // Errors from peers that answer heartbeats.
+  std::string live_errors;        // Errors from peers that have a liveness lease.
+  bool peer_restarting = false;   // A peer that did not respond has announced a shutdown.
 };
 
-io::Task<void> SessionSearch::ask(cluster::MemberState member, std::string arguments, Heard* heard) {
+io::Task<void> SessionSearch::ask_peer(cluster::MemberState member, std::string arguments, PeerClaims* replies) {
   io::PeerRequest request{.verb = "upload.find", .arguments = std::move(arguments), .body = nullptr};
-  const io::Duration limit = p_.pulses.fresh(member.id) ? busy_search_limit : search_limit;
-  auto answer = co_await io::with_deadline(limit, p_.peers.call(member.id, std::move(request)));
+  const io::Duration limit = deps_.heartbeats.fresh(member.id) ? busy_search_timeout : search_timeout;
+  auto answer = co_await io::with_deadline(limit, deps_.peers.call(member.id, std::move(request)));
   if (answer) {
-    auto claim = read_claim(member.id, answer->result);
-    if (claim) heard->claims.push_back(*std::move(claim));
+    auto claim = decode_claim(member.id, answer->result);
+    if (claim) replies->claims.push_back(*std::move(claim));
     co_return;
   }
-  // An older member does not know the question, and keeps nothing that could be taken up.
+  // A peer with an older version does not support the verb, and has no data that could be taken over.
   if (answer.error().code == ErrorCode::not_found || answer.error().code == ErrorCode::unsupported) co_return;
-  if (p_.pulses.leaving(member.id)) heard->comes_back = true;
+  if (deps_.heartbeats.leaving(member.id)) replies->peer_restarting = true;
   const std::string what = member.id.value() + ": " + answer.error().message;
-  if (p_.pulses.fresh(member.id)) heard->silent_now += (heard->silent_now.empty() ? "" : "; ") + what;
-  if (member.alive) heard->silent += (heard->silent.empty() ? "" : "; ") + what;
+  if (deps_.heartbeats.fresh(member.id))
+    replies->responsive_errors += (replies->responsive_errors.empty() ? "" : "; ") + what;
+  if (member.alive) replies->live_errors += (replies->live_errors.empty() ? "" : "; ") + what;
 }
 
-io::Task<std::optional<SessionClaim>> SessionSearch::own_claim(std::string id) {
-  SessionClaim claim{.node = p_.members.self()};
-  if (const auto open = p_.sessions.find_open(id)) {
+io::Task<std::optional<SessionClaim>> SessionSearch::local_claim(std::string id) {
+  SessionClaim claim{.node = deps_.members.self()};
+  if (const auto open = deps_.sessions.find(id)) {
     claim.term = open->term;
     claim.open = true;
     claim.received = open->received;
     co_return claim;
   }
-  if (const auto kept = p_.relays.kept(id)) {
+  if (const auto kept = deps_.relays.find_received(id)) {
     claim.term = kept->term;
     claim.received = kept->size;
     co_return claim;
   }
-  auto file = co_await p_.blobs.read_staged(id);
+  auto file = co_await deps_.blobs.read_staged(id);
   if (!file) co_return std::nullopt;
   const auto size = co_await (*file)->size();
   if (!size) co_return std::nullopt;
@@ -95,107 +96,110 @@ io::Task<std::optional<SessionClaim>> SessionSearch::own_claim(std::string id) {
 
 io::Task<Result<io::PeerResponse>> SessionSearch::on_find(io::PeerRequest request) {
   const auto json = nlohmann::json::parse(request.arguments, nullptr, false);
-  if (!json.is_object()) co_return make_error(ErrorCode::invalid, Subject::request, "malformed question for an upload");
+  if (!json.is_object()) co_return make_error(ErrorCode::invalid, Subject::request, "malformed upload.find request");
   HANSA_CO_TRY(const auto repository, oci::RepositoryName::parse(cluster::text_in(json, "repository").value_or("")));
   std::string id = cluster::text_in(json, "session").value_or("");
-  if (!p_.sessions.opened_by(repository, cluster::text_in(json, "user").value_or(""), id)) co_return nobody_has_it();
-  const auto claim = co_await own_claim(std::move(id));
-  if (!claim) co_return nobody_has_it();
+  if (!deps_.sessions.ids().opened_by(repository, cluster::text_in(json, "user").value_or(""), id))
+    co_return no_claim_error();
+  const auto claim = co_await local_claim(std::move(id));
+  if (!claim) co_return no_claim_error();
   const nlohmann::json answer = {{"term", claim->term}, {"open", claim->open}, {"received", claim->received}};
   co_return io::PeerResponse{.result = answer.dump(), .body = nullptr};
 }
 
-io::Task<SessionSearch::Heard> SessionSearch::hear(Wanted wanted, bool only_living) {
+io::Task<SessionSearch::PeerClaims> SessionSearch::collect_claims(Query query, bool only_live) {
   const std::string arguments =
-      nlohmann::json{{"repository", wanted.repository.text()}, {"user", wanted.user}, {"session", wanted.id}}.dump();
-  Heard heard;
+      nlohmann::json{{"repository", query.repository.text()}, {"user", query.user}, {"session", query.id}}.dump();
+  PeerClaims replies;
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
-  for (auto& member : p_.members.members()) {
-    if (member.id == p_.members.self() || (only_living && !member.alive)) continue;
-    scope.spawn("ask for an upload", ask(std::move(member), arguments, &heard));
+  for (auto& member : deps_.members.members()) {
+    if (member.id == deps_.members.self() || (only_live && !member.alive)) continue;
+    scope.spawn("ask a peer for an upload", ask_peer(std::move(member), arguments, &replies));
   }
   co_await scope.join();
-  co_return heard;
+  co_return replies;
 }
 
-io::Task<std::uint64_t> SessionSearch::highest_term(Wanted wanted) {
-  const auto heard = co_await hear(std::move(wanted), true);
+io::Task<std::uint64_t> SessionSearch::highest_term(Query query) {
+  const auto replies = co_await collect_claims(std::move(query), true);
   std::uint64_t highest = 0;
-  for (const auto& claim : heard.claims) highest = std::max(highest, claim.term);
+  for (const auto& claim : replies.claims) highest = std::max(highest, claim.term);
   co_return highest;
 }
 
-io::Task<Result<io::NodeId>> SessionSearch::find(Wanted wanted) {
-  const io::BootTime began = p_.boot_time();
+io::Task<Result<io::NodeId>> SessionSearch::find(Query query) {
+  const io::BootTime began = deps_.boot_time();
   while (true) {
-    bool comes_back = false;
-    auto found = co_await find_once(wanted, &comes_back);
+    bool peer_restarting = false;
+    auto found = co_await find_once(query, &peer_restarting);
     if (found || found.error().code != ErrorCode::unavailable) co_return found;
-    if (!comes_back || p_.boot_time() - began >= restart_patience) co_return found;
-    HANSA_CO_CHECK(co_await io::sleep_for(cluster::pulse_interval));
+    if (!peer_restarting || deps_.boot_time() - began >= peer_restart_timeout) co_return found;
+    HANSA_CO_CHECK(co_await io::sleep_for(cluster::heartbeat_interval));
   }
 }
 
-io::Task<Result<io::NodeId>> SessionSearch::find_once(Wanted wanted, bool* comes_back) {
-  auto heard = co_await hear(wanted, false);
-  // Last: what the others were asked about may have come here meanwhile.
-  if (auto own = co_await own_claim(wanted.id)) heard.claims.push_back(*std::move(own));
-  *comes_back = heard.comes_back;
-  if (!heard.silent_now.empty()) co_return not_asked(heard.silent_now);
-  auto choice = choose_owner(heard.claims, wanted.opened_by);
-  if (!choice) co_return heard.silent.empty() ? nobody_has_it() : not_asked(heard.silent);
+io::Task<Result<io::NodeId>> SessionSearch::find_once(Query query, bool* peer_restarting) {
+  auto replies = co_await collect_claims(query, false);
+  // The local claim comes last, because the session may have moved here while the peers were being asked.
+  if (auto own = co_await local_claim(query.id)) replies.claims.push_back(*std::move(own));
+  *peer_restarting = replies.peer_restarting;
+  if (!replies.responsive_errors.empty()) co_return unreachable_peers_error(replies.responsive_errors);
+  auto choice = choose_owner(replies.claims, query.opened_by);
+  if (!choice) co_return replies.live_errors.empty() ? no_claim_error() : unreachable_peers_error(replies.live_errors);
   const io::NodeId at = choice->best.node;
-  if (at == p_.members.self() && !choice->best.open) {
-    HANSA_CO_CHECK(co_await take_up(std::move(wanted), *std::move(choice)));
+  if (at == deps_.members.self() && !choice->best.open) {
+    HANSA_CO_CHECK(co_await take_over(std::move(query), *std::move(choice)));
   }
   co_return at;
 }
 
-// ---- what this one takes up ---------------------------------------------------------------------------------------
+// ---- Takeover ----
 
-// One at a time: two would write to one file.
-io::Task<Result<void>> SessionSearch::take_up(Wanted wanted, SessionChoice choice) {
-  const std::string id = wanted.id;
+// Only one takeover per session may run at a time, because two would write to the same file.
+io::Task<Result<void>> SessionSearch::take_over(Query query, SessionChoice choice) {
+  const std::string id = query.id;
   {
     const MutexLock guard(mutex_);
-    if (!taking_.insert(id).second) {
-      co_return make_error(ErrorCode::too_many, Subject::upload, "another request of this upload is under way");
+    if (!takeovers_in_progress_.insert(id).second) {
+      co_return make_error(ErrorCode::too_many, Subject::upload, "another request for this upload is in progress");
     }
   }
-  auto taken = co_await take_up_alone(std::move(wanted), std::move(choice));
+  auto taken = co_await take_over_exclusively(std::move(query), std::move(choice));
   const MutexLock guard(mutex_);
-  taking_.erase(id);
+  takeovers_in_progress_.erase(id);
   co_return taken;
 }
 
-io::Task<Result<void>> SessionSearch::take_up_alone(Wanted wanted, SessionChoice choice) {
-  if (p_.sessions.full()) {
+io::Task<Result<void>> SessionSearch::take_over_exclusively(Query query, SessionChoice choice) {
+  if (deps_.sessions.full()) {
     co_return make_error(ErrorCode::too_many, Subject::upload, "too many uploads are open; try again later");
   }
-  auto kept = co_await p_.relays.take_over(wanted.id);
+  auto kept = co_await deps_.relays.take_over(query.id);
   if (!kept && kept.error().code == ErrorCode::timeout) {
     co_return make_error(ErrorCode::unavailable, Subject::upload,
-                         "bytes of this upload are still being written; try again later");
+                         "data of this upload is still being written; try again later");
   }
-  // Holds the upload's place among the relayed ones until the session is open: else its old owner could send it anew
-  // into the same file.
+  // `taken` reserves the upload's id among the relayed uploads until the session is open. Otherwise the former owner
+  // could relay into the same file again.
   HANSA_CO_TRY(auto taken, std::move(kept));
   if (taken.staged) {
     const std::uint64_t received = taken.staged->size();
-    HANSA_CO_CHECK(p_.sessions.adopt(wanted.id, wanted.user, std::move(taken.staged), choice.next_term, choice.unsure));
-    p_.log.info("an upload of a member that does not answer goes on here",
-                {{"opened_by", wanted.opened_by.value()}, {"bytes", std::to_string(received)}});
+    HANSA_CO_CHECK(deps_.sessions.adopt(query.id, query.user, std::move(taken.staged), choice.next_term,
+                                        choice.offset_unconfirmed));
+    deps_.log.info("took over an upload from an unresponsive node",
+                   {{"peer", query.opened_by.value()}, {"bytes", received}});
     co_return Result<void>{};
   }
-  if (p_.sessions.find_open(wanted.id)) co_return Result<void>{};  // by another request, meanwhile
-  HANSA_CO_TRY(const auto held, co_await p_.sessions.acquire(std::move(wanted.repository), std::move(wanted.user),
-                                                             std::move(wanted.id)));
-  p_.sessions.take_up(*held, choice.next_term, choice.unsure);
+  // Another request may have opened the session in the meantime.
+  if (deps_.sessions.find(query.id)) co_return Result<void>{};
+  HANSA_CO_TRY(const auto held, co_await deps_.sessions.acquire(std::move(query.repository), std::move(query.user),
+                                                                std::move(query.id)));
+  deps_.sessions.start_term(*held, choice.next_term, choice.offset_unconfirmed);
   co_return Result<void>{};
 }
 
-// ---- hints --------------------------------------------------------------------------------------------------------
+// ---- Hints ----
 
 std::optional<io::NodeId> SessionSearch::hint(const std::string& id) const {
   const MutexLock guard(mutex_);
@@ -204,13 +208,13 @@ std::optional<io::NodeId> SessionSearch::hint(const std::string& id) const {
   return known->second;
 }
 
-void SessionSearch::note(const std::string& id, io::NodeId at) {
+void SessionSearch::set_hint(const std::string& id, io::NodeId at) {
   const MutexLock guard(mutex_);
   if (hints_.size() >= max_hints) hints_.clear();
   hints_[id] = std::move(at);
 }
 
-void SessionSearch::forget(const std::string& id) {
+void SessionSearch::clear_hint(const std::string& id) {
   const MutexLock guard(mutex_);
   hints_.erase(id);
 }

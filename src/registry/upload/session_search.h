@@ -1,30 +1,28 @@
-// SessionSearch: which member of a cluster goes on with an upload session (DESIGN.md 6.1; P9).
+// SessionSearch determines which node owns an upload session, and takes the session over if that is this node (P9).
+// See docs/design/replication.md.
 //
-// A session stays with the member that opened it, whose name stands in its id, for as long as that member answers.
-// When it does not (it is lost, or started anew and has the session no more in memory), every member is asked what it
-// has: the session, open; a relayed part of it (cluster/replication/relay.h); or a staged file that an earlier process left. The
-// session's id is the right to it: its MAC binds repository and user, so a part cannot be taken up for others.
+// A session stays with the node that opened it for as long as that node responds. If the node fails, or restarts and no
+// longer has the session in memory, every member is asked for its claim. A claim is an open session, a relayed replica
+// (cluster/replication/relay.h) or a staged file from before a restart. The MAC in the session id covers the repository
+// and the user, so no other user can take over the data.
 //
-// Who is believed, in this order:
-//   1. the greatest term. It grows each time that a member takes the session up, unless that is the one that opened it
-//      and all have the same bytes; it goes along with the relayed bytes;
-//   2. who has it open: it was told everything that a client was told within this term;
-//   3. the most bytes; then the member that opened it.
-// The one that is believed takes up what it has, with the next term. An old owner that comes back with an older part is
-// not believed any more; if it never noticed, its relay is refused and it drops its part (UploadSessions::make_way).
-// One whose relay broke asks the others before it goes on, and one whose bytes are not the digest's before it says so:
-// it may have been cut off.
+// Claims are ranked by these criteria, in order:
+//   1. The highest term. The term is sent with the relayed bytes. It increases at each takeover, unless the opening
+//      node resumes its first term and all claims have the same size.
+//   2. An open session, because it has every byte that was acknowledged to the client in this term.
+//   3. The most bytes.
+//   4. The node that opened the session.
 //
-// What this leaves open: the bytes of several copies may end at different places. A digest is checked at the end, so no
-// wrong blob can come of it; but a client that sends on without saying where its bytes belong could spoil its upload.
-// So, unless all that were heard have the same bytes and the opener goes on, such a body is refused (416, with the true
-// Range) until the client has asked. A Content-Range is checked as ever.
+// The winner continues with its bytes in the next term, so a former owner that returns loses any later search. If the
+// former owner has not noticed the takeover, its relay is rejected and it discards its data (UploadSessions::yield_to).
+// An owner that may have been partitioned checks the peers' terms: before it continues without a working relay, and
+// before it reports a digest mismatch.
 //
-// Nothing is taken up while a member that answers pings says nothing: unavailable. If nobody has anything: not_found,
-// or unavailable while a member that could not be asked has a standing lease. Before it says unavailable, a search
-// waits for members that said that they stop: one that is started anew is back within moments.
+// Replicas may differ in length. The final digest check prevents a wrong blob, but a client that continues without a
+// Content-Range could spoil its upload. Such a body is therefore rejected (416, with the actual Range) until the client
+// has requested the status, unless the opening node wins and all claims have the same size.
 //
-// Thread-safe. What is given outlives it.
+// Thread safety: all methods may be called concurrently. The dependencies must outlive this object.
 #pragma once
 
 #include <functional>
@@ -34,82 +32,85 @@
 #include <string>
 #include <vector>
 
-#include "cluster/membership/membership.h"
+#include "base/mutex.h"
 #include "cluster/membership/heartbeat_monitor.h"
+#include "cluster/membership/membership.h"
 #include "cluster/replication/relay.h"
 #include "registry/upload/sessions.h"
-#include "base/mutex.h"
 
 namespace hansa::registry {
 
-inline constexpr io::Duration search_limit = std::chrono::seconds(1);  // of asking a member
-inline constexpr io::Duration busy_search_limit =
-    std::chrono::seconds(4);  // that answers pings: its disk has much to do
-inline constexpr io::Duration restart_patience = std::chrono::seconds(3);  // with members that said that they stop
+inline constexpr io::Duration search_timeout = std::chrono::seconds(1);
+// A peer that answers heartbeats gets more time, because its disk may be busy.
+inline constexpr io::Duration busy_search_timeout = std::chrono::seconds(4);
+// How long a search waits for peers that have announced a shutdown. A restarting node is back within moments.
+inline constexpr io::Duration peer_restart_timeout = std::chrono::seconds(3);
 inline constexpr std::size_t max_hints = 10'000;
 
-// What a member has of a session.
+// Describes the data that one node has for a session.
 struct SessionClaim {
   io::NodeId node;
   std::uint64_t term = 0;
   bool open = false;
-  std::uint64_t received = 0;  // bytes
+  std::uint64_t received = 0;  // In bytes.
 };
 
 struct SessionChoice {
   SessionClaim best;
   std::uint64_t next_term = 0;
-  bool unsure = false;  // the client is to be told where the session stands before it goes on
+  bool offset_unconfirmed = false;  // The client must learn the current offset before it continues.
 };
 
-// nullopt: nobody has anything.
+// Ranks the claims as described above. Returns nullopt if there are none.
 std::optional<SessionChoice> choose_owner(const std::vector<SessionClaim>& claims, const io::NodeId& opened_by);
 
 class SessionSearch {
  public:
-  struct Ports {
+  struct Dependencies {
     io::PeerNetwork& peers;
     const cluster::Membership& members;
-    const cluster::HeartbeatMonitor& pulses;
+    const cluster::HeartbeatMonitor& heartbeats;
     cluster::Relays& relays;
     blob::BlobStore& blobs;
     UploadSessions& sessions;
     std::function<io::BootTime()> boot_time;
     Logger& log;
   };
-  explicit SessionSearch(Ports ports) : p_(ports) {}
+  explicit SessionSearch(Dependencies deps) : deps_(deps) {}
 
-  struct Wanted {
+  struct Query {
     oci::RepositoryName repository;
     std::string user;
     std::string id;
     io::NodeId opened_by;
   };
-  // The member to go on with. This one: it has the session open now.
-  io::Task<Result<io::NodeId>> find(Wanted wanted);
-  // The greatest term that another member has heard of; 0: none. Of those that answer.
-  io::Task<std::uint64_t> highest_term(Wanted wanted);
-  // Answers the verb upload.find.
+  // Returns the session's owner. If that is this node, the session is open afterwards. Fails with
+  // ErrorCode::unavailable if a peer answers heartbeats but not the search. If no node has a claim, fails with
+  // ErrorCode::not_found, or with ErrorCode::unavailable if an unreachable peer still has a liveness lease.
+  io::Task<Result<io::NodeId>> find(Query query);
+  // Returns the highest term among the peers that respond, or 0 if they have no claim.
+  io::Task<std::uint64_t> highest_term(Query query);
+  // Handles the peer verb upload.find.
   io::Task<Result<io::PeerResponse>> on_find(io::PeerRequest request);
 
-  // Where sessions were found that moved; only to save a search. Empty: it must be searched.
+  // Returns the last known owner of a session that has moved, or nullopt. Hints only serve to avoid searches.
   std::optional<io::NodeId> hint(const std::string& id) const;
-  void note(const std::string& id, io::NodeId at);
-  void forget(const std::string& id);
+  void set_hint(const std::string& id, io::NodeId at);
+  void clear_hint(const std::string& id);
 
  private:
-  struct Heard;
-  io::Task<Result<io::NodeId>> find_once(Wanted wanted, bool* comes_back);
-  io::Task<Heard> hear(Wanted wanted, bool only_living);
-  io::Task<std::optional<SessionClaim>> own_claim(std::string id);
-  io::Task<void> ask(cluster::MemberState member, std::string arguments, Heard* heard);
-  io::Task<Result<void>> take_up(Wanted wanted, SessionChoice choice);
-  io::Task<Result<void>> take_up_alone(Wanted wanted, SessionChoice choice);
+  struct PeerClaims;
+  io::Task<Result<io::NodeId>> find_once(Query query, bool* peer_restarting);
+  io::Task<PeerClaims> collect_claims(Query query, bool only_live);
+  io::Task<std::optional<SessionClaim>> local_claim(std::string id);
+  io::Task<void> ask_peer(cluster::MemberState member, std::string arguments, PeerClaims* replies);
+  io::Task<Result<void>> take_over(Query query, SessionChoice choice);
+  io::Task<Result<void>> take_over_exclusively(Query query, SessionChoice choice);
 
-  const Ports p_;
+  const Dependencies deps_;
   mutable Mutex mutex_;
-  std::map<std::string, io::NodeId> hints_;
-  std::set<std::string> taking_;  // sessions that are taken up now
+  std::map<std::string, io::NodeId> hints_ HANSA_GUARDED_BY(mutex_);
+  std::set<std::string> takeovers_in_progress_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::registry

@@ -5,7 +5,7 @@
 namespace hansa::registry {
 namespace {
 
-TEST(ChooseOwner, TheGreatestTermIsBelievedThenWhoHasItOpenThenTheMostBytesThenTheOpener) {
+TEST(ChooseOwner, RanksByTermThenOpenThenSizeThenOpener) {
   const io::NodeId n1("n1");
   const io::NodeId n2("n2");
   const io::NodeId n3("n3");
@@ -17,10 +17,10 @@ TEST(ChooseOwner, TheGreatestTermIsBelievedThenWhoHasItOpenThenTheMostBytesThenT
   EXPECT_EQ(chosen({{n1, 0, false, 5}, {n2, 0, false, 5}}), "n1");
   EXPECT_EQ(choose_owner({{n1, 0, true, 9}, {n2, 4, false, 5}}, n1)->next_term, 5U);
   EXPECT_EQ(choose_owner({{n1, 0, false, 5}}, n1)->next_term, 0U);
-  EXPECT_EQ(choose_owner({{n1, 1, false, 5}}, n1)->next_term, 2U) << "whoever took it up may come back";
-  EXPECT_FALSE(choose_owner({{n1, 0, false, 5}, {n2, 0, false, 5}}, n1)->unsure);
-  EXPECT_TRUE(choose_owner({{n1, 0, false, 6}, {n2, 0, false, 5}}, n1)->unsure);
-  EXPECT_TRUE(choose_owner({{n2, 0, false, 5}}, n1)->unsure);
+  EXPECT_EQ(choose_owner({{n1, 1, false, 5}}, n1)->next_term, 2U) << "the previous owner may return";
+  EXPECT_FALSE(choose_owner({{n1, 0, false, 5}, {n2, 0, false, 5}}, n1)->offset_unconfirmed);
+  EXPECT_TRUE(choose_owner({{n1, 0, false, 6}, {n2, 0, false, 5}}, n1)->offset_unconfirmed);
+  EXPECT_TRUE(choose_owner({{n2, 0, false, 5}}, n1)->offset_unconfirmed);
 }
 
 }  // namespace

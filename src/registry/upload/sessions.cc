@@ -6,23 +6,20 @@
 
 #include "base/mutant.h"
 #include "io/scope.h"
-#include "crypto/mac.h"
+#include "registry/permissions.h"
 
 namespace hansa::registry {
 namespace {
-
-constexpr std::size_t random_bytes = 16;
-constexpr std::size_t mac_characters = 32;
 
 Error unknown_upload() {
   return make_error(ErrorCode::not_found, Subject::upload,
                     "no such upload: it ended, expired, or belongs to another repository or user; start a new one");
 }
 
-Error too_many_of(const std::string& owner, std::size_t limit) {
+Error too_many_open_by_client(const std::string& client, std::size_t limit) {
   return make_error(ErrorCode::too_many, Subject::upload,
-                    "the " + owner + " has as many uploads open as one may have beside the others (at most " +
-                        std::to_string(limit) + "); finish or cancel some, or try again later");
+                    "the " + client + " has reached its quota of open uploads (at most " + std::to_string(limit) +
+                        "); finish or cancel some, or try again later");
 }
 
 Error too_many_open(std::size_t limit) {
@@ -30,308 +27,179 @@ Error too_many_open(std::size_t limit) {
                     "too many uploads are open (" + std::to_string(limit) + "); try again later");
 }
 
-Error too_many_bytes(const std::string& holder, std::uint64_t limit) {
+Error too_many_bytes(const std::string& client, std::uint64_t limit) {
   return make_error(ErrorCode::too_many, Subject::upload,
-                    "the unfinished uploads of " + holder + " may hold " + std::to_string(limit) +
-                        " bytes, and these would be more; finish or cancel some, or try again later");
+                    "the unfinished uploads of " + client + " would exceed the limit of " + std::to_string(limit) +
+                        " bytes; finish or cancel some, or try again later");
 }
 
-Error too_large(std::uint64_t limit) {
+Error upload_too_large(std::uint64_t limit) {
   return make_error(ErrorCode::too_large, Subject::upload,
-                    "this upload has more than the " + std::to_string(limit) +
-                        " bytes that unfinished uploads may hold here (http.limits.uploadBytes)");
+                    "this upload exceeds the limit of " + std::to_string(limit) +
+                        " bytes for unfinished uploads (http.limits.uploadBytes)");
 }
 
-std::string signed_text(const oci::RepositoryName& repository, std::string_view user, std::string_view start) {
-  // Repository names hold no line breaks, so the parts cannot be shifted into each other.
-  return std::string(start) + "\n" + repository.text() + "\n" + std::string(user);
+// Returns the size limit for a single upload of `client`, or 0 if there is none.
+std::uint64_t max_upload_size(const SessionOptions& options, const std::string& client) {
+  const std::uint64_t per_client = client.empty() ? 0 : options.max_bytes_per_client;
+  if (options.max_bytes == 0 || per_client == 0) return std::max(options.max_bytes, per_client);
+  return std::min(options.max_bytes, per_client);
+}
+
+io::Task<void> discard_expired(std::shared_ptr<UploadSession> session, Result<void>* outcome) {
+  auto discarded = co_await session->discard();
+  if (!discarded) *outcome = std::move(discarded);
 }
 
 }  // namespace
 
-std::string owner_of(std::string_view user, std::string_view client) {
-  if (!user.empty()) return "user " + std::string(user);
-  return client.empty() ? std::string() : "client " + std::string(client);
-}
-
-// [<node>_]<random>-<algorithm>-<mac>: one path segment and a file name.
-std::string UploadSessions::make_id(const oci::RepositoryName& repository, std::string_view user,
-                                    oci::Algorithm algorithm) {
-  const std::string owner = options_.node.empty() ? "" : options_.node + "_";
-  const std::string start = owner + random_.hex(random_bytes) + "-" + std::string(oci::to_string(algorithm));
-  return start + "-" +
-         crypto::hmac_sha256_hex(options_.secret, signed_text(repository, user, start)).substr(0, mac_characters);
-}
-
-std::optional<oci::Algorithm> UploadSessions::check_id(const oci::RepositoryName& repository, std::string_view user,
-                                                       std::string_view id) const {
-  const auto last = id.rfind('-');
-  if (last == std::string_view::npos) return std::nullopt;
-  const std::string_view start = id.substr(0, last);
-  const std::string expected =
-      crypto::hmac_sha256_hex(options_.secret, signed_text(repository, user, start)).substr(0, mac_characters);
-  if (!crypto::equal_in_constant_time(expected, id.substr(last + 1))) return std::nullopt;
-  const auto middle = start.rfind('-');
-  if (middle == std::string_view::npos) return std::nullopt;
-  auto algorithm = oci::parse_algorithm(start.substr(middle + 1));
-  if (!algorithm) return std::nullopt;
-  return *algorithm;
-}
-
-std::optional<std::string> UploadSessions::opened_by(const oci::RepositoryName& repository, std::string_view user,
-                                                     std::string_view id) const {
-  if (options_.node.empty() || !check_id(repository, user, id)) return std::nullopt;
-  const auto end = id.rfind('_');
-  if (end == std::string_view::npos) return std::nullopt;
-  return std::string(id.substr(0, end));
-}
-
-// With mutex_ held.
-Result<void> UploadSessions::admit(const std::string& owner) {
+Result<void> UploadSessions::admit(const std::string& client) {
   Result<void> outcome;
   if (sessions_.size() >= options_.max_open) {
     outcome = too_many_open(options_.max_open);
-  } else if (!shares_.take(owner)) {
-    ++refusals_.of_clients;
-    outcome = too_many_of(owner, options_.max_of_one);
+  } else if (!session_quota_.take(client)) {
+    ++refusals_.per_client;
+    outcome = too_many_open_by_client(client, options_.max_open_per_client);
   }
   if (!outcome) ++refusals_.all;
   return outcome;
 }
 
-io::Task<Result<UploadSessions::Hold>> UploadSessions::begin(oci::RepositoryName repository, std::string user,
-                                                             std::string client, oci::Algorithm algorithm) {
-  auto session = std::make_shared<Session>();
-  session->id = make_id(repository, user, algorithm);
-  session->owner = owner_of(user, client);
-  session->busy = true;
-  session->used = tick_();
+io::Task<Result<UploadSessions::Handle>> UploadSessions::begin(oci::RepositoryName repository, std::string user,
+                                                               std::string address, oci::Algorithm algorithm) {
+  const std::string id = ids_.make(deps_.random, repository, user, algorithm);
+  auto session = std::make_shared<UploadSession>(*this, deps_, id, quota_key(user, address));
+  session->usage_.acquired = true;
+  session->usage_.last_used = deps_.catalog.newest_tick();
   {
     const MutexLock guard(mutex_);
-    HANSA_CO_CHECK(admit(session->owner));
-    sessions_.emplace(session->id, session);
+    HANSA_CO_CHECK(admit(session->client_));
+    sessions_.emplace(id, session);
   }
-  // Other members look for the file of a session (session_search.h). Alone, it comes with the first bytes (ADR 13).
-  auto begun = options_.node.empty() ? blobs_.reserve_staged(session->id, algorithm)
-                                     : blobs_.create_staged(session->id, algorithm);
-  auto staged = co_await std::move(begun);
+  // In a cluster the file must exist at once, because a session search checks for it (session_search.h). A single node
+  // creates it with the first bytes (ADR 13).
+  auto create =
+      options_.node.empty() ? deps_.blobs.reserve_staged(id, algorithm) : deps_.blobs.create_staged(id, algorithm);
+  auto staged = co_await std::move(create);
   if (!staged) {
-    forget(session->id);
+    erase(id);
     co_return staged.error();
   }
-  session->staged = std::move(*staged);
-  co_return Hold(*this, std::move(session));
+  session->open(std::move(*staged));
+  co_return Handle(*this, std::move(session));
 }
 
-io::Task<Result<UploadSessions::Hold>> UploadSessions::acquire(oci::RepositoryName repository, std::string user,
-                                                               std::string id) {
-  const auto algorithm = check_id(repository, user, id);
+io::Task<Result<UploadSessions::Handle>> UploadSessions::acquire(oci::RepositoryName repository, std::string user,
+                                                                 std::string id) {
+  const auto algorithm = ids_.verify(repository, user, id);
   if (!algorithm) co_return unknown_upload();
-  std::shared_ptr<Session> session;
-  bool fresh = false;
+  std::shared_ptr<UploadSession> session;
+  bool reopen = false;
   {
     const MutexLock guard(mutex_);
     if (const auto done = finished_by_id_.find(id); done != finished_by_id_.end()) {
-      auto remembered = std::make_shared<Session>();
-      remembered->id = id;
-      remembered->stored = done->second;
-      remembered->finished = true;
-      co_return Hold(*this, std::move(remembered));
+      auto finished = std::make_shared<UploadSession>(*this, deps_, id, std::string());
+      finished->digest_ = done->second;
+      finished->state_ = UploadSession::State::finished;
+      co_return Handle(*this, std::move(finished));
     }
-    auto& slot = sessions_[id];
-    fresh = slot == nullptr;
-    if (fresh) {
-      slot = std::make_shared<Session>();
-      slot->id = id;
-      slot->owner = owner_of(user, {});
-      shares_.add(slot->owner);
-    } else if (slot->busy) {
-      co_return make_error(ErrorCode::too_many, Subject::upload, "another request of this upload is under way");
+    auto& entry = sessions_[id];
+    reopen = entry == nullptr;
+    if (reopen) {
+      entry = std::make_shared<UploadSession>(*this, deps_, id, quota_key(user, {}));
+      session_quota_.add(entry->client_);
+    } else if (entry->usage_.acquired) {
+      co_return make_error(ErrorCode::too_many, Subject::upload, "another request for this upload is in progress");
     }
-    session = slot;
-    session->busy = true;
-    session->used = tick_();
-    strays_.erase(id);
+    session = entry;
+    session->usage_.acquired = true;
+    session->usage_.last_used = deps_.catalog.newest_tick();
+    orphans_.erase(id);
   }
-  if (fresh) {
-    // Known by its MAC, not by this process: a restart lies between.
-    auto staged = co_await blobs_.reopen_staged(id, *algorithm);
+  if (reopen) {
+    // The id is valid but unknown to this process, so the session may date from before a restart.
+    auto staged = co_await deps_.blobs.reopen_staged(id, *algorithm);
     if (!staged) {
-      forget(id);
+      erase(id);
       if (staged.error().code == ErrorCode::not_found) co_return unknown_upload();
       co_return staged.error();
     }
-    session->staged = std::move(*staged);
+    session->open(std::move(*staged));
   }
-  co_return Hold(*this, std::move(session));
+  co_return Handle(*this, std::move(session));
 }
 
-void UploadSessions::release(Session& session) {
+void UploadSessions::release(UploadSession& session) {
   const MutexLock guard(mutex_);
-  session.busy = false;
-  session.last = std::string();
-  session.used = tick_();
-  session.received = session.staged ? session.staged->size() : session.stored_size;
-  const auto known = sessions_.find(session.id);
-  if (known != sessions_.end() && known->second.get() == &session) {
-    count(session, session.staged ? session.staged->size() : 0);
+  session.usage_.acquired = false;
+  session.usage_.last_used = deps_.catalog.newest_tick();
+  session.usage_.size_at_release = session.size();
+  const auto entry = sessions_.find(session.id());
+  if (entry != sessions_.end() && entry->second.get() == &session) {
+    set_charge(session, session.is_staged() ? session.size() : 0);
   }
 }
 
-// 0: any.
-std::uint64_t UploadSessions::most_of(const std::string& owner) const {
-  const std::uint64_t of_one = owner.empty() ? 0 : options_.max_bytes_of_one;
-  if (options_.max_bytes == 0 || of_one == 0) return std::max(options_.max_bytes, of_one);
-  return std::min(options_.max_bytes, of_one);
+void UploadSessions::erase(const std::string& id) {
+  const MutexLock guard(mutex_);
+  erase_locked(id);
 }
 
-Result<void> UploadSessions::grow(Session& session, std::uint64_t bytes) {
+void UploadSessions::erase_locked(const std::string& id) {
+  const auto entry = sessions_.find(id);
+  if (entry == sessions_.end()) return;
+  session_quota_.release(entry->second->client_);
+  set_charge(*entry->second, 0);
+  sessions_.erase(entry);
+}
+
+// ---- Quotas ---------------------------------------------------------------------------------------------------------
+
+Result<void> UploadSessions::charge(UploadSession& session, std::uint64_t bytes) {
   const MutexLock guard(mutex_);
+  std::uint64_t& charged = session.usage_.charged_bytes;
+  const auto limit = max_upload_size(options_, session.client_);
+  if (limit != 0 && (charged >= limit || bytes > limit - charged)) return upload_too_large(limit);
   Result<void> outcome;
-  if (const auto most = most_of(session.owner);
-      most != 0 && (session.counted >= most || bytes > most - session.counted)) {
-    return too_large(most);
-  }
-  if (options_.max_bytes != 0 && (bytes_ >= options_.max_bytes || bytes > options_.max_bytes - bytes_)) {
+  if (options_.max_bytes != 0 && (total_bytes_ >= options_.max_bytes || bytes > options_.max_bytes - total_bytes_)) {
     outcome = too_many_bytes("all clients", options_.max_bytes);
-  } else if (!byte_shares_.take(session.owner, bytes)) {
-    ++refusals_.of_clients;
-    outcome = too_many_bytes("the " + session.owner, options_.max_bytes_of_one);
+  } else if (!byte_quota_.take(session.client_, bytes)) {
+    ++refusals_.per_client;
+    outcome = too_many_bytes("the " + session.client_, options_.max_bytes_per_client);
   }
   if (!outcome) {
     ++refusals_.all;
     return outcome;
   }
-  session.counted += bytes;
-  bytes_ += bytes;
+  charged += bytes;
+  total_bytes_ += bytes;
   return outcome;
 }
 
-// With mutex_ held.
-void UploadSessions::count(Session& session, std::uint64_t bytes) {
-  byte_shares_.give_back(session.owner, session.counted);
-  byte_shares_.add(session.owner, bytes);
-  bytes_ = bytes_ - session.counted + bytes;
-  session.counted = bytes;
-}
-
-void UploadSessions::forget(const std::string& id) {
+void UploadSessions::refund(UploadSession& session) {
   const MutexLock guard(mutex_);
-  drop(id);
+  set_charge(session, 0);
 }
 
-// With mutex_ held.
-void UploadSessions::drop(const std::string& id) {
-  const auto known = sessions_.find(id);
-  if (known == sessions_.end()) return;
-  shares_.give_back(known->second->owner);
-  count(*known->second, 0);
-  sessions_.erase(known);
+void UploadSessions::set_charge(UploadSession& session, std::uint64_t bytes) {
+  std::uint64_t& charged = session.usage_.charged_bytes;
+  byte_quota_.release(session.client_, charged);
+  byte_quota_.add(session.client_, bytes);
+  total_bytes_ = total_bytes_ - charged + bytes;
+  charged = bytes;
 }
 
-// ---- sessions that move -------------------------------------------------------------------------------------------
-
-std::optional<UploadSessions::Open> UploadSessions::find_open(const std::string& id) const {
-  const MutexLock guard(mutex_);
-  if (finished_by_id_.contains(id)) return Open{};
-  const auto known = sessions_.find(id);
-  if (known == sessions_.end()) return std::nullopt;
-  return Open{.term = known->second->term, .received = known->second->received};
-}
-
-Result<void> UploadSessions::adopt(std::string id, std::string_view user, std::shared_ptr<blob::StagedBlob> staged,
-                                   std::uint64_t term, bool unsure) {
-  const MutexLock guard(mutex_);
-  if (sessions_.size() >= options_.max_open) return too_many_open(options_.max_open);
-  auto& slot = sessions_[id];
-  if (slot) return make_error(ErrorCode::conflict, Subject::upload, "this upload is open here already");
-  slot = std::make_shared<Session>();
-  slot->id = std::move(id);
-  slot->owner = owner_of(user, {});
-  shares_.add(slot->owner);
-  slot->received = staged->size();
-  count(*slot, staged->size());
-  slot->staged = std::move(staged);
-  slot->term = term;
-  slot->unsure = unsure;
-  slot->used = tick_();
-  return {};
-}
-
-void UploadSessions::take_up(Session& session, std::uint64_t term, bool unsure) {
-  const MutexLock guard(mutex_);
-  session.term = term;
-  session.unsure = unsure;
-}
-
-io::Task<Result<void>> UploadSessions::make_way(io::NodeId other, std::string id, std::uint64_t term) {
-  std::shared_ptr<Session> session;
+void UploadSessions::log_if_over_limit(const Error& error) {
+  if (error.code != ErrorCode::too_many) return;
+  std::optional<std::uint64_t> count;
   {
     const MutexLock guard(mutex_);
-    const auto known = sessions_.find(id);
-    if (known == sessions_.end()) co_return Result<void>{};
-    session = known->second;
-    // Of two that took it up at the same time the one with the greater name is believed.
-    if (std::pair(session->term, std::string_view(options_.node)) > std::pair(term, std::string_view(other.value()))) {
-      co_return make_error(ErrorCode::conflict, Subject::upload, "another member has taken this upload up since");
-    }
-    if (session->busy) {
-      co_return make_error(ErrorCode::unavailable, Subject::upload, "another request of this upload is under way");
-    }
-    session->busy = true;
+    count = refusal_log_limiter_.count(deps_.catalog.boot_time());
   }
-  co_return co_await discard(*session);
+  if (count) deps_.log.warn("rejected uploads that exceed a limit", {{"error", error.message}, {"count", *count}});
 }
 
-io::Task<Result<void>> UploadSessions::restart(Session& session) {
-  const oci::Algorithm algorithm = session.staged->algorithm();
-  session.staged.reset();
-  if (auto relay = std::exchange(session.relay, nullptr)) co_await relay->drop();
-  const auto removed = co_await blobs_.discard_staged(session.id);
-  Result<std::shared_ptr<blob::StagedBlob>> staged = make_error(ErrorCode::internal, "not made");
-  if (removed) staged = co_await blobs_.create_staged(session.id, algorithm);
-  if (!removed) staged = removed.error();
-  if (!staged) {
-    forget(session.id);
-    co_return std::move(staged).error();
-  }
-  session.staged = *std::move(staged);
-  session.broke_from.reset();
-  const MutexLock guard(mutex_);
-  count(session, 0);
-  co_return Result<void>{};
-}
-
-io::Task<Result<void>> UploadSessions::discard(Session& session) {
-  session.staged.reset();
-  if (auto relay = std::exchange(session.relay, nullptr)) co_await relay->drop();
-  auto removed = co_await blobs_.discard_staged(session.id);
-  // Busy until here, so nobody reopened it in between; the caller's hold keeps the object.
-  forget(session.id);
-  co_return removed;
-}
-
-void UploadSessions::finished(Session& session) {
-  const MutexLock guard(mutex_);
-  session.finished = true;
-  session.staged.reset();
-  drop(session.id);
-  finished_.push_back({.id = session.id, .digest = *session.stored, .at = tick_()});
-  finished_by_id_.emplace(session.id, *session.stored);
-  if (finished_.size() > options_.max_remembered) drop_old_finished(0);
-}
-
-// With mutex_ held. A session is known for the whole tick after the one it finished in; `now` 0: drop the oldest.
-void UploadSessions::drop_old_finished(blob::TickNumber now) {
-  constexpr blob::TickNumber remembered_ticks = 2;
-  while (!finished_.empty() && (now == 0 || finished_.front().at + remembered_ticks <= now)) {
-    finished_by_id_.erase(finished_.front().id);
-    finished_.pop_front();
-    if (now == 0) return;
-  }
-}
-
-std::size_t UploadSessions::open() const {
+std::size_t UploadSessions::open_count() const {
   const MutexLock guard(mutex_);
   return sessions_.size();
 }
@@ -341,61 +209,129 @@ UploadRefusals UploadSessions::refusals() const {
   return refusals_;
 }
 
-io::Task<Result<void>> UploadSessions::keep() {
-  std::vector<Hold> empty;
+// ---- Takeover -------------------------------------------------------------------------------------------------------
+
+std::optional<UploadSessions::Summary> UploadSessions::find(const std::string& id) const {
+  const MutexLock guard(mutex_);
+  if (finished_by_id_.contains(id)) return Summary{};
+  const auto entry = sessions_.find(id);
+  if (entry == sessions_.end()) return std::nullopt;
+  return Summary{.term = entry->second->term_, .received = entry->second->usage_.size_at_release};
+}
+
+Result<void> UploadSessions::adopt(std::string id, std::string_view user, std::shared_ptr<blob::StagedBlob> staged,
+                                   std::uint64_t term, bool offset_unconfirmed) {
+  const MutexLock guard(mutex_);
+  if (sessions_.size() >= options_.max_open) return too_many_open(options_.max_open);
+  auto& session = sessions_[id];
+  if (session) return make_error(ErrorCode::conflict, Subject::upload, "this upload is already open on this node");
+  session = std::make_shared<UploadSession>(*this, deps_, std::move(id), quota_key(user, {}));
+  session_quota_.add(session->client_);
+  session->open(std::move(staged));
+  session->usage_.size_at_release = session->size();
+  set_charge(*session, session->size());
+  session->term_ = term;
+  if (offset_unconfirmed) session->state_ = UploadSession::State::offset_unconfirmed;
+  session->usage_.last_used = deps_.catalog.newest_tick();
+  return {};
+}
+
+void UploadSessions::start_term(UploadSession& session, std::uint64_t term, bool offset_unconfirmed) {
+  const MutexLock guard(mutex_);
+  session.term_ = term;
+  if (offset_unconfirmed && session.is_staged()) session.state_ = UploadSession::State::offset_unconfirmed;
+}
+
+io::Task<Result<void>> UploadSessions::yield_to(io::NodeId other, std::string id, std::uint64_t term) {
+  std::shared_ptr<UploadSession> session;
+  {
+    const MutexLock guard(mutex_);
+    const auto entry = sessions_.find(id);
+    if (entry == sessions_.end()) co_return Result<void>{};
+    session = entry->second;
+    // If two nodes took over in the same term, the one with the greater id wins.
+    if (std::pair(session->term_, std::string_view(options_.node)) > std::pair(term, std::string_view(other.value()))) {
+      co_return make_error(ErrorCode::conflict, Subject::upload, "another node has taken over this upload");
+    }
+    if (session->usage_.acquired) {
+      co_return make_error(ErrorCode::unavailable, Subject::upload, "another request for this upload is in progress");
+    }
+    session->usage_.acquired = true;
+  }
+  co_return co_await session->discard();
+}
+
+// ---- Completion and expiry ------------------------------------------------------------------------------------------
+
+void UploadSessions::remember_finished(UploadSession& session) {
+  const MutexLock guard(mutex_);
+  erase_locked(session.id());
+  finished_.push_back({.id = session.id(), .tick = deps_.catalog.newest_tick()});
+  finished_by_id_.emplace(session.id(), session.digest());
+  if (finished_.size() > options_.max_remembered) forget_finished(0);
+}
+
+// A session is remembered until the end of the tick after the one in which it finished. If `now` is 0, the oldest
+// session is forgotten regardless of its age.
+void UploadSessions::forget_finished(blob::TickNumber now) {
+  constexpr blob::TickNumber remembered_ticks = 2;
+  while (!finished_.empty() && (now == 0 || finished_.front().tick + remembered_ticks <= now)) {
+    finished_by_id_.erase(finished_.front().id);
+    finished_.pop_front();
+    if (now == 0) return;
+  }
+}
+
+io::Task<Result<void>> UploadSessions::persist() {
+  std::vector<Handle> empty;
   {
     const MutexLock guard(mutex_);
     for (const auto& [id, session] : sessions_) {
-      if (session->busy || !session->staged || session->staged->size() > 0) continue;
-      session->busy = true;
+      if (session->usage_.acquired || !session->is_staged() || session->size() > 0) continue;
+      session->usage_.acquired = true;
       empty.emplace_back(*this, session);
     }
   }
-  for (const Hold& held : empty) HANSA_CO_CHECK(co_await held->staged->append({}));
+  for (const Handle& session : empty) HANSA_CO_CHECK(co_await session->staged_->append({}));
   co_return Result<void>{};
 }
 
 io::Task<Result<std::size_t>> UploadSessions::expire() {
-  const blob::TickNumber now = tick_();
-  HANSA_CO_TRY(const auto staged, co_await blobs_.list_staged());
-  std::vector<std::shared_ptr<Session>> expired;
+  const blob::TickNumber now = deps_.catalog.newest_tick();
+  HANSA_CO_TRY(const auto staged, co_await deps_.blobs.list_staged());
+  std::vector<std::shared_ptr<UploadSession>> expired;
   {
     const MutexLock guard(mutex_);
-    drop_old_finished(now);
+    forget_finished(now);
     for (const auto& [id, session] : sessions_) {
       if (mutant(Mutant::abandoned_upload_kept)) continue;
-      if (session->busy || session->used + options_.idle_ticks > now) continue;
-      session->busy = true;
+      if (session->usage_.acquired || session->usage_.last_used + options_.idle_ticks > now) continue;
+      session->usage_.acquired = true;
       expired.push_back(session);
     }
-    std::map<std::string, blob::TickNumber> still;
+    std::map<std::string, blob::TickNumber> remaining;
     for (const auto& id : staged) {
       if (sessions_.contains(id) || (options_.in_use && options_.in_use(id))) continue;
-      const auto known = strays_.find(id);
-      const blob::TickNumber seen = known == strays_.end() ? now : known->second;
-      if (seen + options_.idle_ticks > now) {
-        still.emplace(id, seen);
+      const auto orphan = orphans_.find(id);
+      const blob::TickNumber first_seen = orphan == orphans_.end() ? now : orphan->second;
+      if (first_seen + options_.idle_ticks > now) {
+        remaining.emplace(id, first_seen);
       } else {
-        // Known and busy until it is gone, so that no request reopens it meanwhile.
-        auto session = std::make_shared<Session>();
-        session->id = id;
-        session->busy = true;
+        // An acquired placeholder prevents requests from reopening the file while it is being deleted.
+        auto session = std::make_shared<UploadSession>(*this, deps_, id, std::string());
+        session->usage_.acquired = true;
         sessions_.emplace(id, session);
         expired.push_back(std::move(session));
       }
     }
-    strays_ = std::move(still);
+    orphans_ = std::move(remaining);
   }
+  // Every session is discarded even if another one fails, because a session that stayed acquired could neither be used
+  // nor expire. They run in parallel because each may have to wait for an unresponsive peer.
   Result<void> outcome;
-  // After an error too: a session that stayed busy could neither be used nor expire. All at once: each may wait for a
-  // member that has its second copy and does not answer.
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
-  const auto end = [](UploadSessions* sessions, std::shared_ptr<Session> session, Result<void>* out) -> io::Task<void> {
-    auto discarded = co_await sessions->discard(*session);
-    if (!discarded) *out = std::move(discarded);
-  };
-  for (const auto& session : expired) scope.spawn("expire an upload", end(this, session, &outcome));
+  for (const auto& session : expired) scope.spawn("expire an upload", discard_expired(session, &outcome));
   co_await scope.join();
   if (!outcome) co_return outcome.error();
   co_return expired.size();

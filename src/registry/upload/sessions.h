@@ -1,16 +1,15 @@
-// UploadSessions: the open uploads of one node.
+// UploadSessions is the table of a node's open upload sessions. It issues session ids, grants each session to one
+// request at a time, enforces quotas and expires idle sessions.
 //
-// A session's id is random, names the member that has it (in a cluster), and carries a MAC over repository and user, so
-// that it works only where it was given out, and is recognised after a restart without a record: the staged file is
-// then reopened and hashed from its start (H12). One request at a time uses a session; a second one is refused. Idle
-// sessions expire by ticks, never by wall time. A member may also take up a session that another one opened
-// (session_search.h), under the same id.
+// A session has no stored record. After a restart it is recognised by the MAC in its id (session_ids.h), and its staged
+// file is reopened and hashed from the start (H12). A session keeps its id when another node takes it over
+// (session_search.h). Idle time is measured in GC ticks, never in wall time.
 //
-// A session's owner may have only so many of them open: a user, or the client's address where nobody logged in. To go
-// on with a session is never refused for that. One that outlives its process counts for its user; without one, for
-// nobody. The bytes of open sessions are bounded too, of all and of one owner: there more of them are refused.
+// The number of sessions and their total size are limited, both per node and per client (see quota_key()). Resuming a
+// session never fails because of the limit on their number. After a restart a session is charged to its user, and an
+// anonymous session is charged to no client.
 //
-// Thread-safe. The blob store outlives it.
+// Thread safety: all methods may be called concurrently.
 #pragma once
 
 #include <cstdint>
@@ -21,158 +20,140 @@
 #include <optional>
 #include <string>
 
-#include "base/per_client_quota.h"
-#include "blob/store.h"
-#include "cluster/replication/relay.h"
-#include "io/peer_network.h"
-#include "io/random.h"
-#include "io/task.h"
-#include "oci/name.h"
-#include "registry/registry.h"
 #include "base/mutex.h"
+#include "base/per_client_quota.h"
+#include "io/log_rate_limiter.h"
+#include "registry/upload/session_ids.h"
+#include "registry/upload/upload_buffers.h"
+#include "registry/upload/upload_session.h"
 
 namespace hansa::registry {
 
-// Whose session it is; empty: nobody known.
-std::string owner_of(std::string_view user, std::string_view client);
-
 struct SessionOptions {
-  std::string secret;  // of the MACs; kept over restarts, or open sessions end with the process
-  std::string node;    // of a cluster's member: stands in every id, so letters, digits, - and _; empty: one node
-  std::size_t max_open = default_uploads;  // more are refused: too_many
-  std::size_t max_of_one = 0;              // of one owner; more are refused: too_many; 0: no limit
-  std::uint64_t max_bytes = 0;             // of all open ones; more are refused: too_many; 0: no limit
-  std::uint64_t max_bytes_of_one = 0;      // of one owner's open ones; the same
-  std::uint64_t idle_ticks = 10;           // a session that no request touched for so long is dropped
-  std::size_t max_remembered = 10'000;     // finished ones, for repeated PUTs; the oldest go first
-  // Staged files that somebody else writes now: not to be expired. Absent: there are none.
+  std::string secret;  // The MAC key. If it changes at a restart, the open sessions become invalid.
+  // This node's id, or empty on a single node. It is part of each session id, so it may contain only [A-Za-z0-9_-].
+  std::string node;
+  std::size_t max_open = default_uploads;
+  std::size_t max_open_per_client = 0;     // 0 means no limit.
+  std::uint64_t max_bytes = 0;             // Total size of all open sessions. 0 means no limit.
+  std::uint64_t max_bytes_per_client = 0;  // 0 means no limit.
+  std::uint64_t idle_ticks = 10;           // A session expires after this many GC ticks without a request.
+  std::size_t max_remembered = 10'000;     // Finished sessions to remember for repeated PUTs.
+  // Returns true for a staged file that another component is writing and that must not expire. Optional.
   std::function<bool(const std::string&)> in_use;
 };
 
 class UploadSessions {
  public:
-  UploadSessions(blob::BlobStore& blobs, io::Random& random, std::function<blob::TickNumber()> tick,
-                 SessionOptions options)
-      : blobs_(blobs),
-        random_(random),
-        tick_(std::move(tick)),
-        options_(std::move(options)),
-        shares_(options_.max_of_one, options_.max_open),
-        byte_shares_(options_.max_bytes_of_one) {}
-
-  struct Session {
-    std::string id;
-    std::string owner;                         // owner_of()
-    std::shared_ptr<blob::StagedBlob> staged;  // null while it is opened, and once the bytes are stored
-    std::optional<oci::Digest> stored;         // the bytes are in the blob store; the link may be missing
-    std::uint64_t stored_size = 0;
-    bool finished = false;                  // linked too: remembered for a while, so that a repeated PUT succeeds
-    std::shared_ptr<cluster::Relay> relay;  // its second copy, made while the bytes come; null: none
-    std::uint64_t term = 0;                 // how often a member took it up anew
-    // Taken up with perhaps fewer bytes than its client was told of: a body that does not say where it belongs is
-    // refused until the client has asked where the session stands.
-    bool unsure = false;
-    // Where a body began that broke off and did not say where it belongs: its client may send it again, whole.
-    std::optional<std::uint64_t> broke_from;
-    // A whole small blob that came with the closing request: it is written in one step with the syncs (ADR 13).
-    std::string last;
-    bool busy = false;
-    blob::TickNumber used = 0;
-    std::uint64_t received = 0;  // when it was last released
-    std::uint64_t counted = 0;   // bytes of it that count for the limits
-  };
-
-  // The right to use one session until dropped. Movable.
-  class Hold {
+  // Grants exclusive use of a session until the handle is destroyed.
+  class Handle {
    public:
-    Hold(UploadSessions& owner, std::shared_ptr<Session> session) : owner_(&owner), session_(std::move(session)) {}
-    Hold(Hold&& other) noexcept : owner_(other.owner_), session_(std::move(other.session_)) {}
-    Hold& operator=(Hold&&) = delete;
-    ~Hold() {
-      if (session_) owner_->release(*session_);
+    Handle(UploadSessions& table, std::shared_ptr<UploadSession> session)
+        : table_(&table), session_(std::move(session)) {}
+    Handle(Handle&& other) noexcept = default;
+    Handle& operator=(Handle&&) = delete;
+    ~Handle() {
+      if (session_) table_->release(*session_);
     }
-    Session& operator*() const { return *session_; }
-    Session* operator->() const { return session_.get(); }
+    UploadSession& operator*() const { return *session_; }
+    UploadSession* operator->() const { return session_.get(); }
 
    private:
-    UploadSessions* owner_;
-    std::shared_ptr<Session> session_;
+    UploadSessions* table_;
+    std::shared_ptr<UploadSession> session_;
   };
 
-  // `client`: where the request comes from; may be empty. too_many: of all, or of this owner.
-  io::Task<Result<Hold>> begin(oci::RepositoryName repository, std::string user, std::string client,
-                               oci::Algorithm algorithm);
-  // not_found(upload) for ids that are unknown, expired, or of another repository or user; too_many(upload) while
-  // another request uses it.
-  io::Task<Result<Hold>> acquire(oci::RepositoryName repository, std::string user, std::string id);
-  // The member that opened the session; empty: it is none of this cluster's, or opened before there was one.
-  std::optional<std::string> opened_by(const oci::RepositoryName& repository, std::string_view user,
-                                       std::string_view id) const;
-  // What this process has of it in memory, also of a finished one; empty: nothing.
-  struct Open {
+  struct Summary {
     std::uint64_t term = 0;
-    std::uint64_t received = 0;  // bytes, before the request under way
+    std::uint64_t received = 0;  // Bytes, excluding the request in progress.
   };
-  std::optional<Open> find_open(const std::string& id) const;
-  // A session of another member, with the bytes that this one has; too_many, conflict (it is open here).
-  Result<void> adopt(std::string id, std::string_view user, std::shared_ptr<blob::StagedBlob> staged,
-                     std::uint64_t term, bool unsure);
-  // The same for a held one whose bytes lay on this node's disk.
-  void take_up(Session& session, std::uint64_t term, bool unsure);
-  // Before a held session gets so many bytes more. too_large(upload): it alone would be over a limit of bytes, now and
-  // for ever; too_many(upload): together with others. What has not come after all counts until the session is released.
-  Result<void> grow(Session& session, std::uint64_t bytes);
-  bool full() const { return open() >= options_.max_open; }
-  // Another member has taken the session up at `term`: an older one here is dropped; conflict if it is a newer one.
-  io::Task<Result<void>> make_way(io::NodeId other, std::string id, std::uint64_t term);
-  // A held session is as it was when it began: without bytes.
-  io::Task<Result<void>> restart(Session& session);
-  // Whether the id was given out here for this repository and user, however long ago.
-  bool gave_out(const oci::RepositoryName& repository, std::string_view user, std::string_view id) const {
-    return check_id(repository, user, id).has_value();
-  }
-  // Ends a held session and removes its bytes.
-  io::Task<Result<void>> discard(Session& session);
-  // The session succeeded: remember it for a tick.
-  void finished(Session& session);
 
-  // Before this process ends: the next one will know those too that have no bytes yet.
-  io::Task<Result<void>> keep();
-  // Drops what is idle, here and on the disk; returns how many.
+  UploadSessions(SessionDependencies deps, SessionOptions options)
+      : deps_(deps),
+        options_(std::move(options)),
+        ids_(options_.secret, options_.node),
+        session_quota_(options_.max_open_per_client, options_.max_open),
+        byte_quota_(options_.max_bytes_per_client) {}
+
+  // Opens a session. `address` is the client's address and may be empty. Fails with ErrorCode::too_many if the node or
+  // the client has too many open sessions.
+  io::Task<Result<Handle>> begin(oci::RepositoryName repository, std::string user, std::string address,
+                                 oci::Algorithm algorithm);
+
+  // Acquires an existing session. Fails with ErrorCode::not_found if it is unknown, has expired, or belongs to another
+  // repository or user, and with ErrorCode::too_many while another request is using it.
+  io::Task<Result<Handle>> acquire(oci::RepositoryName repository, std::string user, std::string id);
+
+  // Returns a summary of an open or recently finished session, or nullopt if this process has none in memory.
+  std::optional<Summary> find(const std::string& id) const;
+
+  // Takes over another node's session, given the bytes that were relayed to this node. Fails with ErrorCode::too_many
+  // if the table is full, and with ErrorCode::conflict if the session is already open here.
+  Result<void> adopt(std::string id, std::string_view user, std::shared_ptr<blob::StagedBlob> staged,
+                     std::uint64_t term, bool offset_unconfirmed);
+
+  // Completes the takeover of an acquired session that was reopened from the local disk.
+  void start_term(UploadSession& session, std::uint64_t term, bool offset_unconfirmed);
+
+  // Discards the local session, if any, because the node `other` has taken it over in `term`. Fails with
+  // ErrorCode::conflict if the local session is newer, and with ErrorCode::unavailable while a request is using it.
+  io::Task<Result<void>> yield_to(io::NodeId other, std::string id, std::uint64_t term);
+
+  // Creates the staged files of empty sessions, so that they too can be resumed after a restart.
+  io::Task<Result<void>> persist();
+
+  // Discards idle sessions and orphaned staged files, and returns their number.
   io::Task<Result<std::size_t>> expire();
-  std::size_t open() const;
+
+  // Logs a rate-limited warning if `error` is ErrorCode::too_many.
+  void log_if_over_limit(const Error& error);
+
+  const SessionIds& ids() const { return ids_; }
+  bool full() const { return open_count() >= options_.max_open; }
+  std::size_t open_count() const;
   UploadRefusals refusals() const;
 
  private:
-  std::string make_id(const oci::RepositoryName& repository, std::string_view user, oci::Algorithm algorithm);
-  std::optional<oci::Algorithm> check_id(const oci::RepositoryName& repository, std::string_view user,
-                                         std::string_view id) const;
-  void release(Session& session);
-  void count(Session& session, std::uint64_t bytes);  // it has so many, also beyond the limits
-  Result<void> admit(const std::string& owner);
-  std::uint64_t most_of(const std::string& owner) const;
-  void forget(const std::string& id);
-  void drop(const std::string& id);
-  void drop_old_finished(blob::TickNumber now);
+  friend class UploadSession;
+
   struct Finished {
     std::string id;
-    oci::Digest digest;
-    blob::TickNumber at = 0;
+    blob::TickNumber tick = 0;
   };
 
-  blob::BlobStore& blobs_;
-  io::Random& random_;
-  std::function<blob::TickNumber()> tick_;
-  SessionOptions options_;
+  // Charges `bytes` more to the quotas before they are written. Releasing the session corrects the charge to the actual
+  // size. Fails with ErrorCode::too_large if this session alone would exceed a limit, and with ErrorCode::too_many if
+  // it would do so together with others.
+  Result<void> charge(UploadSession& session, std::uint64_t bytes);
+  // Resets the charge of a session whose bytes were deleted.
+  void refund(UploadSession& session);
+  // Moves a session from the open ones to the recently finished ones.
+  void remember_finished(UploadSession& session);
+  void erase(const std::string& id);
+  void release(UploadSession& session);
+  UploadBuffers& buffers() { return buffers_; }
+
+  Result<void> admit(const std::string& client) HANSA_REQUIRES(mutex_);
+  // Sets the session's charge without checking the limits.
+  void set_charge(UploadSession& session, std::uint64_t bytes) HANSA_REQUIRES(mutex_);
+  void erase_locked(const std::string& id) HANSA_REQUIRES(mutex_);
+  void forget_finished(blob::TickNumber now) HANSA_REQUIRES(mutex_);
+
+  const SessionDependencies deps_;
+  const SessionOptions options_;
+  const SessionIds ids_;
+  UploadBuffers buffers_;
   mutable Mutex mutex_;
-  std::map<std::string, std::shared_ptr<Session>> sessions_;  // open ones
-  PerClientQuota shares_;                                             // of their owners
-  PerClientQuota byte_shares_;                                        // of what they hold
-  std::uint64_t bytes_ = 0;                                   // that they hold
-  UploadRefusals refusals_;
-  std::deque<Finished> finished_;  // oldest first
-  std::map<std::string, oci::Digest> finished_by_id_;
-  std::map<std::string, blob::TickNumber> strays_;  // staged files of no session here, and when they were first seen
+  std::map<std::string, std::shared_ptr<UploadSession>> sessions_ HANSA_GUARDED_BY(mutex_);
+  PerClientQuota session_quota_ HANSA_GUARDED_BY(mutex_);
+  PerClientQuota byte_quota_ HANSA_GUARDED_BY(mutex_);
+  std::uint64_t total_bytes_ HANSA_GUARDED_BY(mutex_) = 0;
+  UploadRefusals refusals_ HANSA_GUARDED_BY(mutex_);
+  io::LogRateLimiter refusal_log_limiter_ HANSA_GUARDED_BY(mutex_);
+  std::deque<Finished> finished_ HANSA_GUARDED_BY(mutex_);  // Oldest first.
+  std::map<std::string, oci::Digest> finished_by_id_ HANSA_GUARDED_BY(mutex_);
+  // Staged files without a session, each with the tick at which it was first seen.
+  std::map<std::string, blob::TickNumber> orphans_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::registry

@@ -1,7 +1,8 @@
-// UploadBuffers: what the bodies of uploads are received into. Large ones make a fast push cheap, but an upload that
-// stands still holds its one too: while many are lent, the next ones are small. All are fit for direct I/O.
+// UploadBuffers is a pool of receive buffers for upload bodies, aligned for direct I/O. Large buffers make fast pushes
+// cheaper, but a stalled upload also occupies one. The pool therefore hands out small buffers while many large ones are
+// in use.
 //
-// Thread-safe. Outlives what it lends.
+// Thread safety: all methods may be called concurrently. The pool must outlive its buffers.
 #pragma once
 
 #include <cstddef>
@@ -17,21 +18,22 @@ namespace hansa::registry {
 
 inline constexpr std::size_t large_upload_buffer = 1024 * 1024;
 inline constexpr std::size_t small_upload_buffer = 64 * 1024;
-inline constexpr std::size_t max_large_buffers = 128;  // lent at a time
-inline constexpr std::size_t kept_buffers = 16;        // large ones, for the next uploads
+inline constexpr std::size_t max_large_buffers = 128;  // In use at the same time.
+inline constexpr std::size_t max_free_buffers = 16;    // Free large buffers that are kept for reuse.
 
 class UploadBuffers {
   using Memory = AlignedMemory<direct_alignment>;
 
  public:
-  class Lent {
+  // Returns its memory to the pool when it is destroyed.
+  class Buffer {
    public:
-    Lent(UploadBuffers& owner, Memory memory, std::size_t size)
+    Buffer(UploadBuffers& owner, Memory memory, std::size_t size)
         : owner_(owner), memory_(std::move(memory)), size_(size) {}
-    ~Lent() {
+    ~Buffer() {
       if (memory_ != nullptr && size_ == large_upload_buffer) owner_.give_back(std::move(memory_));
     }
-    Lent(Lent&&) noexcept = default;
+    Buffer(Buffer&&) noexcept = default;
 
     Bytes bytes() const { return {memory_.get(), size_}; }
 
@@ -41,32 +43,32 @@ class UploadBuffers {
     std::size_t size_;
   };
 
-  Lent take() {
+  Buffer take() {
     const MutexLock guard(mutex_);
-    if (lent_ == max_large_buffers) {
+    if (in_use_ == max_large_buffers) {
       return {*this, make_memory<direct_alignment>(small_upload_buffer), small_upload_buffer};
     }
     Memory memory;
-    if (kept_.empty()) {
+    if (free_.empty()) {
       memory = make_memory<direct_alignment>(large_upload_buffer);
     } else {
-      memory = std::move(kept_.back());
-      kept_.pop_back();
+      memory = std::move(free_.back());
+      free_.pop_back();
     }
-    ++lent_;
+    ++in_use_;
     return {*this, std::move(memory), large_upload_buffer};
   }
 
  private:
   void give_back(Memory memory) {
     const MutexLock guard(mutex_);
-    --lent_;
-    if (kept_.size() < kept_buffers) kept_.push_back(std::move(memory));
+    --in_use_;
+    if (free_.size() < max_free_buffers) free_.push_back(std::move(memory));
   }
 
   Mutex mutex_;
-  std::size_t lent_ = 0;  // large ones
-  std::vector<Memory> kept_;
+  std::size_t in_use_ HANSA_GUARDED_BY(mutex_) = 0;  // Counts only large buffers.
+  std::vector<Memory> free_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::registry

@@ -5,17 +5,17 @@
 namespace hansa::registry {
 namespace {
 
-TEST(UploadBuffersTest, AreSmallWhileManyAreLentAndLargeAgainAfterwards) {
+TEST(UploadBuffersTest, AreSmallOnlyWhileManyAreInUse) {
   UploadBuffers buffers;
-  std::vector<UploadBuffers::Lent> lent;
+  std::vector<UploadBuffers::Buffer> in_use;
   for (std::size_t i = 0; i < max_large_buffers; ++i) {
-    lent.push_back(buffers.take());
-    EXPECT_EQ(lent.back().bytes().size(), large_upload_buffer);
+    in_use.push_back(buffers.take());
+    EXPECT_EQ(in_use.back().bytes().size(), large_upload_buffer);
   }
   EXPECT_EQ(buffers.take().bytes().size(), small_upload_buffer);
-  lent.pop_back();
+  in_use.pop_back();
   EXPECT_EQ(buffers.take().bytes().size(), large_upload_buffer);
-  EXPECT_EQ(buffers.take().bytes().size(), large_upload_buffer) << "the one before was given back";
+  EXPECT_EQ(buffers.take().bytes().size(), large_upload_buffer) << "the previous buffer was returned to the pool";
 }
 
 }  // namespace

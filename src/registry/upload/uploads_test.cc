@@ -1,4 +1,4 @@
-// Upload sessions as clients see them, on a whole node.
+// Tests upload sessions from the client's point of view on a complete single node.
 #include "node/testing/fixture.h"
 #include "registry/service.h"
 
@@ -68,49 +68,52 @@ TEST_F(UploadsTest, WrongDigestEndsTheSession) {
   EXPECT_EQ(staged_files(), 0U);
 }
 
-TEST_F(UploadsTest, BrokenBodyLeavesItsBytesForTheNextRequest) {
+TEST_F(UploadsTest, InterruptedBodyKeepsItsBytes) {
   const auto session = begin().value().session;
   SlowSource broken("first half, ", std::chrono::milliseconds(5), true);
-  const auto cut = fixture.run(fixture.registry().append_upload(fixture.alice(), repository, session, std::nullopt, broken));
+  const auto cut =
+      fixture.run(fixture.registry().append_upload(fixture.alice(), repository, session, std::nullopt, broken));
   EXPECT_TRUE(fails_with(cut, ErrorCode::disconnected));
   EXPECT_EQ(status(session)->received, 12U);
   EXPECT_TRUE(finish(session, "second", digest("first half, second")));
 }
 
-TEST_F(UploadsTest, BrokenBodyOfTheLastRequestKeepsTheSession) {
+TEST_F(UploadsTest, InterruptedFinalBodyKeepsSession) {
   const auto session = begin().value().session;
   SlowSource broken("first half, ", std::chrono::milliseconds(5), true);
-  const auto cut = fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, broken,
-                                                        digest("first half, second")));
+  const auto cut = fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt,
+                                                                broken, digest("first half, second")));
   EXPECT_TRUE(fails_with(cut, ErrorCode::disconnected));
   EXPECT_EQ(status(session)->received, 12U);
   EXPECT_TRUE(finish(session, "second", digest("first half, second")));
 }
 
-// As containerd does after a connection that broke, or a 429.
-TEST_F(UploadsTest, AWholeBodyThatBrokeOffMayBeSentAgain) {
+// containerd does this after a broken connection or a 429.
+TEST_F(UploadsTest, InterruptedFirstBodyMayBeResentInFull) {
   const auto session = begin().value().session;
   const auto whole = digest("first half, second");
   SlowSource broken("first half, ", std::chrono::milliseconds(5), true);
-  const auto cut = fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, broken, whole));
+  const auto cut =
+      fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, broken, whole));
   EXPECT_TRUE(fails_with(cut, ErrorCode::disconnected));
   EXPECT_TRUE(finish(session, "first half, second", whole));
   EXPECT_EQ(fixture.pull_blob("team/app", whole), "first half, second");
 }
 
-// Whether it begins with the chunks before it only the client knows.
-TEST_F(UploadsTest, AChunkThatBrokeOffIsNotTakenTwice) {
+// Only the client knows at which offset the resent body starts.
+TEST_F(UploadsTest, InterruptedChunkIsNotAppendedTwice) {
   const auto session = begin().value().session;
   ASSERT_TRUE(append(session, "one "));
   SlowSource broken("tw", std::chrono::milliseconds(5), true);
-  const auto cut = fixture.run(fixture.registry().append_upload(fixture.alice(), repository, session, std::nullopt, broken));
+  const auto cut =
+      fixture.run(fixture.registry().append_upload(fixture.alice(), repository, session, std::nullopt, broken));
   EXPECT_TRUE(fails_with(cut, ErrorCode::disconnected));
   EXPECT_TRUE(fails_with(append(session, "two"), ErrorCode::range, Subject::upload));
   EXPECT_EQ(status(session)->received, 6U);
   EXPECT_TRUE(finish(session, "o", digest("one two")));
 }
 
-io::Task<void> keep_status(registry::Registry& registry, auth::Access who, oci::RepositoryName where,
+io::Task<void> append_into(registry::Registry& registry, auth::Access who, oci::RepositoryName where,
                            std::string session, io::ByteSource& body, std::optional<Result<UploadStatus>>* out) {
   out->emplace(
       co_await registry.append_upload(std::move(who), std::move(where), std::move(session), std::nullopt, body));
@@ -121,7 +124,7 @@ TEST_F(UploadsTest, OneRequestAtATimeUsesASession) {
   SlowSource slow("abc", std::chrono::milliseconds(300), false);
   std::optional<Result<UploadStatus>> first;
   io::TaskScope scope(fixture.executor);
-  scope.spawn("first", keep_status(fixture.registry(), fixture.alice(), repository, session, slow, &first));
+  scope.spawn("first", append_into(fixture.registry(), fixture.alice(), repository, session, slow, &first));
   fixture.run_for(std::chrono::milliseconds(100));
   EXPECT_TRUE(fails_with(append(session, "xyz"), ErrorCode::too_many, Subject::upload));
   fixture.run(scope.join());
@@ -140,7 +143,7 @@ TEST_F(UploadsTest, SessionIsBoundToItsUserAndRepository) {
   EXPECT_TRUE(status(session));
 }
 
-TEST_F(UploadsTest, MadeUpIdsFindNothing) {
+TEST_F(UploadsTest, ForgedIdsAreNotFound) {
   const auto session = begin().value().session;
   std::string forged = session;
   forged.back() = forged.back() == '0' ? '1' : '0';
@@ -151,7 +154,7 @@ TEST_F(UploadsTest, MadeUpIdsFindNothing) {
   }
 }
 
-// A client whose answer was cut repeats its PUT (H12).
+// A client that did not receive the response repeats its PUT (H12).
 TEST_F(UploadsTest, FinishedSessionIsRememberedForATick) {
   const auto session = begin().value().session;
   ASSERT_TRUE(finish(session, "text", digest("text")));
@@ -160,19 +163,19 @@ TEST_F(UploadsTest, FinishedSessionIsRememberedForATick) {
   EXPECT_TRUE(fails_with(append(session, "more"), ErrorCode::not_found, Subject::upload));
   EXPECT_TRUE(fails_with(status(session), ErrorCode::not_found, Subject::upload));
   fixture.ticks(4);
-  EXPECT_TRUE(finish(session, "text", digest("text"))) << "the blob answers for it";
+  EXPECT_TRUE(finish(session, "text", digest("text"))) << "the PUT succeeds because the blob exists";
   EXPECT_TRUE(fails_with(finish(session, "never", digest("never")), ErrorCode::not_found, Subject::upload));
 }
 
-TEST_F(UploadsTest, AFinishedSessionDoesNotAnswerForABlobThatWasDeletedSince) {
+TEST_F(UploadsTest, RepeatedPutFailsAfterBlobIsDeleted) {
   const auto session = begin().value().session;
   ASSERT_TRUE(finish(session, "text", digest("text")));
   ASSERT_TRUE(fixture.run(fixture.registry().delete_blob(fixture.alice(), repository, digest("text"))));
   EXPECT_TRUE(fails_with(finish(session, "text", digest("text")), ErrorCode::not_found, Subject::upload));
 }
 
-// The bytes are stored, but the metadata store fails: the same PUT goes on from there, or says that they are gone.
-TEST_F(UploadsTest, PutAfterAFailedLinkGoesOnWithoutTheBytes) {
+// The blob is stored, but the commit fails. A repeated PUT must either complete the upload or report that it is gone.
+TEST_F(UploadsTest, PutAfterFailedLinkNeedsNoBody) {
   std::set<std::string> outcomes;
   for (std::uint64_t n = 1; n < 80; ++n) {
     for (const int pause : {0, 6}) {
@@ -207,10 +210,10 @@ TEST_F(UploadsTest, CancelRemovesTheBytes) {
   EXPECT_EQ(staged_files(), 0U);
 }
 
-TEST(Uploads, ThatNobodyGoesOnWithAreDroppedAfterTwoHoursAlsoWhereTicksAreLong) {
-  EXPECT_EQ(registry::idle_ticks_of(std::chrono::minutes(7)), 10U);
-  EXPECT_EQ(registry::idle_ticks_of(std::chrono::minutes(30)), 4U);
-  EXPECT_EQ(registry::idle_ticks_of(std::chrono::hours(21)), 2U);
+TEST(Uploads, IdleTimeoutIsTwoHoursClampedToTwoToTenTicks) {
+  EXPECT_EQ(registry::upload_idle_ticks_for(std::chrono::minutes(7)), 10U);
+  EXPECT_EQ(registry::upload_idle_ticks_for(std::chrono::minutes(30)), 4U);
+  EXPECT_EQ(registry::upload_idle_ticks_for(std::chrono::hours(21)), 2U);
 }
 
 TEST_F(UploadsTest, IdleSessionsExpireAndUsedOnesDoNot) {
@@ -225,15 +228,14 @@ TEST_F(UploadsTest, IdleSessionsExpireAndUsedOnesDoNot) {
   EXPECT_EQ(staged_files(), 0U);
 }
 
-// Uploads that a process before left and nobody continues go too.
-TEST_F(UploadsTest, ASessionWithoutBytesOutlivesARestart) {
+TEST_F(UploadsTest, EmptySessionSurvivesRestart) {
   const auto session = begin().value().session;
   fixture.restart();
   ASSERT_TRUE(finish(session, "late", digest("late")));
   EXPECT_EQ(fixture.pull_blob("team/app", digest("late")), "late");
 }
 
-TEST_F(UploadsTest, AKilledProcessForgetsOnlySessionsWithoutBytes) {
+TEST_F(UploadsTest, KillLosesOnlyEmptySessions) {
   const auto empty = begin().value().session;
   const auto begun = begin().value().session;
   ASSERT_TRUE(append(begun, "a"));
@@ -243,7 +245,7 @@ TEST_F(UploadsTest, AKilledProcessForgetsOnlySessionsWithoutBytes) {
   EXPECT_EQ(status(begun)->received, 1U);
 }
 
-TEST_F(UploadsTest, ASmallBlobThatFoundTheDiskFullMayBeSentAgainWhole) {
+TEST_F(UploadsTest, SmallBlobMayBeResentAfterDiskFull) {
   const auto session = begin().value().session;
   fixture.disk.fail({.call = sim::Call::write, .nth = 1, .code = ErrorCode::out_of_space});
   EXPECT_TRUE(fails_with(finish(session, "small", digest("small")), ErrorCode::out_of_space));
@@ -253,7 +255,7 @@ TEST_F(UploadsTest, ASmallBlobThatFoundTheDiskFullMayBeSentAgainWhole) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("small")), "small");
 }
 
-TEST_F(UploadsTest, StrayUploadsExpireAfterARestart) {
+TEST_F(UploadsTest, OrphanedUploadsExpireAfterRestart) {
   ASSERT_TRUE(append(begin().value().session, "abc"));
   fixture.restart();
   fixture.ticks(5);
@@ -277,7 +279,7 @@ TEST_F(UploadsTest, NumberOfOpenSessionsIsLimited) {
   EXPECT_TRUE(open());
 }
 
-// A node where one user, or one address without a user, may have two open uploads, and all together three.
+// A node that allows two open uploads per user or anonymous address, and three in total.
 class SharedUploadsTest : public ::testing::Test {
  protected:
   static Options options() {
@@ -289,7 +291,7 @@ class SharedUploadsTest : public ::testing::Test {
   void SetUp() override { fixture.rights->creators = {"", "dave"}; }
   Result<UploadStatus> begin(const std::string& user, const std::string& client) {
     auth::Access who = fixture.as(user);
-    who.came_from(client);
+    who.set_client(client);
     return fixture.run(fixture.registry().begin_upload(std::move(who), repository, oci::Algorithm::sha256));
   }
   void cancel(const std::string& user, const std::string& session) {
@@ -300,7 +302,7 @@ class SharedUploadsTest : public ::testing::Test {
   oci::RepositoryName repository = name("team/app");
 };
 
-TEST_F(SharedUploadsTest, AUserIsLimitedWhereverTheyAre) {
+TEST_F(SharedUploadsTest, UserQuotaAppliesAcrossAddresses) {
   const auto first = begin("alice", "192.0.2.1");
   ASSERT_TRUE(first);
   ASSERT_TRUE(begin("alice", "192.0.2.2"));
@@ -312,37 +314,36 @@ TEST_F(SharedUploadsTest, AUserIsLimitedWhereverTheyAre) {
   EXPECT_TRUE(fails_with(whole, ErrorCode::too_many, Subject::upload));
   EXPECT_TRUE(begin("dave", "192.0.2.1"));
   EXPECT_EQ(fixture.node->status().refused_uploads.all, 2U);
-  EXPECT_EQ(fixture.node->status().refused_uploads.of_clients, 2U);
+  EXPECT_EQ(fixture.node->status().refused_uploads.per_client, 2U);
   cancel("alice", first->session);
   EXPECT_TRUE(begin("alice", "192.0.2.3"));
 }
 
-TEST_F(SharedUploadsTest, WithoutAUserTheAddressIsLimited) {
+TEST_F(SharedUploadsTest, AnonymousQuotaAppliesPerAddress) {
   ASSERT_TRUE(begin("", "192.0.2.1"));
   ASSERT_TRUE(begin("", "192.0.2.1"));
   EXPECT_TRUE(fails_with(begin("", "192.0.2.1"), ErrorCode::too_many, Subject::upload));
   EXPECT_TRUE(begin("", "192.0.2.2"));
-  EXPECT_TRUE(fails_with(begin("", "192.0.2.3"), ErrorCode::too_many, Subject::upload));  // of all
+  EXPECT_TRUE(fails_with(begin("", "192.0.2.3"), ErrorCode::too_many, Subject::upload));  // The total limit is reached.
   EXPECT_EQ(fixture.node->status().refused_uploads.all, 2U);
-  EXPECT_EQ(fixture.node->status().refused_uploads.of_clients, 1U);
+  EXPECT_EQ(fixture.node->status().refused_uploads.per_client, 1U);
 }
 
-TEST_F(SharedUploadsTest, WhatEndsMakesRoomHoweverItEnds) {
+TEST_F(SharedUploadsTest, FinishedAndExpiredSessionsFreeQuota) {
   for (int i = 0; i < 5; ++i) {
     ASSERT_TRUE(begin("alice", ""));
     const auto session = begin("alice", "").value().session;
     io::MemorySource source(as_bytes("text"));
-    ASSERT_TRUE(
-        fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, source, digest("text"))));
+    ASSERT_TRUE(fixture.run(
+        fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt, source, digest("text"))));
     ASSERT_TRUE(begin("alice", ""));
     EXPECT_FALSE(begin("alice", ""));
-    fixture.ticks(15);  // both are idle for long enough
+    fixture.ticks(15);  // Both open sessions expire.
     EXPECT_EQ(fixture.node->status().uploads, 0U);
   }
 }
 
-// It counts for its user again; nobody has to give up what they began.
-TEST_F(SharedUploadsTest, WhatGoesOnAfterARestartIsNotRefusedAndCounts) {
+TEST_F(SharedUploadsTest, SessionResumedAfterRestartIsAcceptedAndCharged) {
   const auto append = [this](const std::string& session) {
     io::MemorySource source(as_bytes("x"));
     return fixture.run(fixture.registry().append_upload(fixture.alice(), repository, session, std::nullopt, source));
@@ -360,7 +361,7 @@ TEST_F(SharedUploadsTest, WhatGoesOnAfterARestartIsNotRefusedAndCounts) {
   EXPECT_TRUE(begin("alice", ""));
 }
 
-// A node whose unfinished uploads may hold 100 bytes, those of one user 75.
+// A node that allows 100 bytes of unfinished uploads in total, and 75 per user.
 class UploadBytesTest : public ::testing::Test {
  protected:
   static Options options() {
@@ -371,7 +372,9 @@ class UploadBytesTest : public ::testing::Test {
   }
   void SetUp() override { fixture.rights->creators = {"", "dave"}; }
   std::string begin(const std::string& user) {
-    return fixture.run(fixture.registry().begin_upload(fixture.as(user), repository, oci::Algorithm::sha256)).value().session;
+    return fixture.run(fixture.registry().begin_upload(fixture.as(user), repository, oci::Algorithm::sha256))
+        .value()
+        .session;
   }
   Result<UploadStatus> append(const std::string& user, const std::string& session, std::size_t bytes) {
     const std::string text(bytes, 'x');
@@ -383,25 +386,26 @@ class UploadBytesTest : public ::testing::Test {
   oci::RepositoryName repository = name("team/app");
 };
 
-TEST_F(UploadBytesTest, OneUserLeavesRoomForOthersAndGoesOnOnceThereIsRoom) {
+TEST_F(UploadBytesTest, PerClientAndTotalLimitsApplyUntilSpaceIsFreed) {
   const std::string first = begin("alice");
   const std::string second = begin("alice");
   ASSERT_TRUE(append("alice", first, 60));
   const auto refused = append("alice", second, 20);
   EXPECT_TRUE(fails_with(refused, ErrorCode::too_many, Subject::upload));
   EXPECT_NE(refused.error().message.find("user alice"), std::string::npos) << refused.error().message;
-  EXPECT_EQ(fixture.node->status().refused_uploads.of_clients, 1U);
+  EXPECT_EQ(fixture.node->status().refused_uploads.per_client, 1U);
   const std::string other = begin("dave");
   ASSERT_TRUE(append("dave", other, 40));
-  EXPECT_TRUE(fails_with(append("dave", other, 1), ErrorCode::too_many, Subject::upload)) << "of all";
+  EXPECT_TRUE(fails_with(append("dave", other, 1), ErrorCode::too_many, Subject::upload))
+      << "the total limit is reached";
   EXPECT_EQ(fixture.node->status().refused_uploads.all, 2U);
-  EXPECT_EQ(fixture.node->status().refused_uploads.of_clients, 1U);
+  EXPECT_EQ(fixture.node->status().refused_uploads.per_client, 1U);
   ASSERT_TRUE(fixture.run(fixture.registry().cancel_upload(fixture.alice(), repository, first)));
-  ASSERT_TRUE(append("alice", second, 60)) << "what was refused before was not kept, and does not count";
+  ASSERT_TRUE(append("alice", second, 60)) << "rejected bytes are neither stored nor charged";
   EXPECT_FALSE(append("alice", second, 1));
 }
 
-TEST_F(UploadBytesTest, WhatIsFinishedCountsNoLonger) {
+TEST_F(UploadBytesTest, FinishedUploadsAreNotCharged) {
   for (int i = 0; i < 5; ++i) {
     const std::string text(70, static_cast<char>('a' + i));
     io::MemorySource source(as_bytes(text));
@@ -410,12 +414,12 @@ TEST_F(UploadBytesTest, WhatIsFinishedCountsNoLonger) {
   const std::string large(80, 'x');
   io::MemorySource source(as_bytes(large));
   const auto refused = fixture.run(fixture.registry().push_blob(fixture.alice(), repository, digest(large), source));
-  EXPECT_TRUE(fails_with(refused, ErrorCode::too_large, Subject::upload)) << "trying again would never help";
+  EXPECT_TRUE(fails_with(refused, ErrorCode::too_large, Subject::upload)) << "a retry could never succeed";
   EXPECT_EQ(fixture.node->status().refused_uploads.all, 0U);
-  EXPECT_TRUE(append("alice", begin("alice"), 75)) << "a push that was refused leaves nothing";
+  EXPECT_TRUE(append("alice", begin("alice"), 75)) << "a rejected push leaves no charge";
 }
 
-TEST_F(UploadBytesTest, WhatOutlivesTheProcessCountsOnceItGoesOn) {
+TEST_F(UploadBytesTest, BytesFromBeforeRestartAreChargedOnResume) {
   const std::string first = begin("alice");
   ASSERT_TRUE(append("alice", first, 50));
   fixture.restart();
@@ -429,28 +433,27 @@ TEST_F(UploadsTest, FailedSinglePushLeavesNothing) {
   const auto pushed = fixture.run(fixture.registry().push_blob(fixture.alice(), repository, digest("those"), source));
   EXPECT_TRUE(fails_with(pushed, ErrorCode::invalid, Subject::digest));
   SlowSource broken("half", std::chrono::milliseconds(1), true);
-  const auto cut = fixture.run(fixture.registry().push_blob(fixture.alice(), repository, digest("half and half"), broken));
+  const auto cut =
+      fixture.run(fixture.registry().push_blob(fixture.alice(), repository, digest("half and half"), broken));
   EXPECT_TRUE(fails_with(cut, ErrorCode::disconnected));
   EXPECT_EQ(staged_files(), 0U);
   EXPECT_EQ(fixture.node->status().uploads, 0U);
 }
 
-TEST_F(UploadsTest, UploadsNeedTheRightToCreate) {
+TEST_F(UploadsTest, UploadRequiresCreatePermission) {
   auto& registry = fixture.registry();
   const auto reader = fixture.run(registry.begin_upload(fixture.bob(), repository, oci::Algorithm::sha256));
   EXPECT_TRUE(fails_with(reader, ErrorCode::denied));
-  const auto anonymous = fixture.run(registry.begin_upload(fixture.nobody(), repository, oci::Algorithm::sha256));
+  const auto anonymous = fixture.run(registry.begin_upload(fixture.anonymous(), repository, oci::Algorithm::sha256));
   EXPECT_TRUE(fails_with(anonymous, ErrorCode::unauthenticated));
 }
 
-// A body larger than a buffer, in pieces that fit none.
-TEST_F(UploadsTest, LargeBodyArrivesWhole) {
+TEST_F(UploadsTest, BodyLargerThanBufferArrivesIntact) {
   std::string large;
   for (int i = 0; large.size() < 3 * MiB; ++i) large += std::to_string(i);
   fixture.push_blob("team/app", large);
   EXPECT_EQ(fixture.pull_blob("team/app", digest(large)), large);
 }
 
-// RFC 4231, test cases 1 and 2.
 }  // namespace
 }  // namespace hansa::node::testing

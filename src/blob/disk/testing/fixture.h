@@ -1,15 +1,15 @@
-// A DiskBlobStore on the real ports or on the simulated ones. For tests only.
+// Test harness for a DiskBlobStore on the real or the simulated I/O ports.
 #pragma once
 
 #include <atomic>
 #include <memory>
 #include <vector>
 
-#include "blob/disk/disk_store.h"
+#include "base/mutex.h"
 #include "blob/disk/blob_paths.h"
+#include "blob/disk/disk_store.h"
 #include "blob/testing/store_contract.h"
 #include "sim/ports/testing/harnesses.h"
-#include "base/mutex.h"
 
 namespace hansa::blob::disk {
 
@@ -53,10 +53,10 @@ class StoreHarness {
   }
 
   DiskBlobStore& store() { return *store_; }
-  BlobMaintenance& upkeep() { return *store_; }
+  BlobMaintenance& maintenance() { return *store_; }
   void run(io::Task<void> task) { ports_.run(std::move(task)); }
   void set_tick(TickNumber tick) { tick_ = tick; }
-  // The memory goes. The next start is restart() or begin().
+  // Destroys the store, as a process exit would. Call begin() to open it again.
   void end() { store_.reset(); }
   void begin() { store_ = DiskBlobStore::open(ports_.disk(), ports_.clock(), ports_.random(), log_, options_).value(); }
 
@@ -67,8 +67,8 @@ class StoreHarness {
 
   Ports& ports() { return ports_; }
   io::Disk& disk() { return ports_.disk(); }
-  Layout layout() const { return Layout(options_.root); }
-  // What the hook was told, in order.
+  BlobPaths paths() const { return BlobPaths(options_.root); }
+  // Returns the digests passed to on_corrupt, in order.
   std::vector<oci::Digest> corrupt() {
     const MutexLock guard(mutex_);
     return corrupt_;

@@ -1,5 +1,6 @@
-// Real etcd servers for tests, on free loopback ports and in temporary directories; ended and removed by the destructor.
-// Header only, so that it is in no product library. A server that cannot be started stops the test program.
+// Runs real etcd servers for tests, on free loopback ports and in temporary directories. The destructor kills the
+// server and removes its data. The test program aborts if a server cannot be started. This file is header-only so that
+// it stays out of the product libraries.
 #pragma once
 
 #include <arpa/inet.h>
@@ -27,10 +28,12 @@ inline std::string variable(const char* name, std::string otherwise) {
   return value != nullptr && *value != '\0' ? value : std::move(otherwise);
 }
 
-// Debian's (3.4), and what `./dev clients` built. Empty: not there.
+// Returns `path` if it is executable, or else an empty string.
 inline std::string program_at(std::string path) {
   return ::access(path.c_str(), X_OK) == 0 ? path : std::string();
 }
+// Return the paths of Debian's etcd (3.4) and of the current release that `./dev clients` builds, or an empty string if
+// it is not installed.
 inline std::string debian_etcd() {
   return program_at(variable("HANSA_ETCD", "/usr/bin/etcd"));
 }
@@ -39,7 +42,7 @@ inline std::string current_etcd() {
   return program_at(variable("HANSA_CLIENTS", cache + "/hansa/clients") + "/etcd");
 }
 
-// Starts a program; its output goes to the end of `log`. 0: it cannot be started.
+// Starts a program and appends its output to `log`. Returns 0 on failure.
 inline pid_t spawn(const std::vector<std::string>& words, const std::string& log) {
   std::vector<char*> arguments;
   for (const auto& word : words) arguments.push_back(const_cast<char*>(word.c_str()));
@@ -54,15 +57,15 @@ inline pid_t spawn(const std::vector<std::string>& words, const std::string& log
   return failed == 0 ? pid : 0;
 }
 
-// Runs a program to its end; whether it ended well.
+// Runs a program and returns true if it exits with status 0.
 inline bool run(const std::vector<std::string>& words, const std::string& log = "/dev/null") {
   const pid_t pid = spawn(words, log);
   int status = -1;
   return pid > 0 && ::waitpid(pid, &status, 0) == pid && status == 0;
 }
 
-// A loopback port that the kernel gives to nobody else until this process ends: a socket stays bound to it and never
-// listens. A server can have it all the same, since it asks for SO_REUSEADDR (as etcd does).
+// Reserves a loopback port until this process exits, by binding a socket that never listens. A server that sets
+// SO_REUSEADDR, as etcd does, can still bind the port.
 inline int reserve_port() {
   const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};
@@ -79,8 +82,8 @@ inline int reserve_port() {
 struct ServerOptions {
   std::string binary;
   std::string name = "one";
-  std::string scheme = "http";         // of the clients' port
-  std::vector<std::string> arguments;  // more of them
+  std::string scheme = "http";         // The scheme of the client URL.
+  std::vector<std::string> arguments;  // Additional command-line arguments.
 };
 
 class EtcdServer {
@@ -99,11 +102,13 @@ class EtcdServer {
 
   const std::string& directory() const { return directory_; }
   std::string endpoint() const { return options_.scheme + "://127.0.0.1:" + std::to_string(client_port_); }
-  std::string member() const { return options_.name + "=" + peer_url(); }  // as in --initial-cluster
+  // Returns this member's entry for --initial-cluster.
+  std::string member() const { return options_.name + "=" + peer_url(); }
   std::string peer_url() const { return "http://127.0.0.1:" + std::to_string(peer_port_); }
   std::string log() const { return directory_ + "/log"; }
 
-  // Starts it, or starts it again on its data. `cluster`: as --initial-cluster; empty: alone.
+  // Starts the server, or restarts it on its existing data. `cluster` is the value of --initial-cluster, or empty for a
+  // single member.
   void start(const std::string& cluster = "") {
     std::vector<std::string> words = {options_.binary, "--name", options_.name, "--data-dir", directory_ + "/data"};
     for (const char* flag : {"--listen-client-urls", "--advertise-client-urls"}) {
@@ -127,8 +132,9 @@ class EtcdServer {
     ::waitpid(pid_, nullptr, 0);
     pid_ = 0;
   }
-  void terminate() { ::kill(pid_, SIGTERM); }  // a clean stop; does not wait
-  // Returns when all its threads stand: on a busy machine some go on answering for a while after the signal.
+  void terminate() { ::kill(pid_, SIGTERM); }  // Requests a clean shutdown without waiting for it.
+  // Suspends the server and waits until all its threads have stopped. On a busy machine some keep responding for a
+  // while after the signal.
   void freeze() {
     ::kill(pid_, SIGSTOP);
     int status = 0;
@@ -136,7 +142,7 @@ class EtcdServer {
   }
   void thaw() { ::kill(pid_, SIGCONT); }
 
-  // Calls `answers` (which waits a little) until it is true.
+  // Starts the server and polls `answers` until it returns true. `answers` must sleep briefly when it fails.
   void start_until(const std::function<bool()>& answers) {
     start();
     for (int tries = 0; tries < 300 && running(); ++tries) {
@@ -144,7 +150,7 @@ class EtcdServer {
     }
     HANSA_ASSERT(false, "etcd answers within its time; see its log");
   }
-  // With Debian's etcdctl.
+  // Runs Debian's etcdctl against this server.
   bool control(std::vector<std::string> words) const {
     words.insert(words.begin(), {"env", "ETCDCTL_API=3", "etcdctl", "--endpoints=" + endpoint()});
     return run(words, directory_ + "/etcdctl.log");
@@ -158,7 +164,7 @@ class EtcdServer {
   pid_t pid_ = 0;
 };
 
-// Three members, each started with the others' names.
+// A cluster of three etcd members.
 class EtcdCluster {
  public:
   explicit EtcdCluster(const std::string& binary) {

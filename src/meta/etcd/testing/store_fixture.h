@@ -1,4 +1,4 @@
-// An etcd::Store beside an etcd that misbehaves, in a simulated world.
+// A test fixture with an etcd::Store and a simulated etcd that can inject faults.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -47,20 +47,20 @@ class EtcdStoreTest : public ::testing::Test {
     EXPECT_TRUE(outcome && outcome->status == CommitStatus::committed);
     return outcome ? outcome->revision : 0;
   }
-  // Passes a barrier, as often as it takes while the view is loaded anew.
+  // Retries a barrier until it succeeds, because it fails while the view is being reloaded.
   void pass() {
     for (int tries = 0; tries < 40; ++tries) {
       if (run(store_->barrier())) return;
       world_.run_for(100ms);
     }
-    FAIL() << "no barrier passes";
+    FAIL() << "no barrier succeeded";
   }
   std::string get(std::string_view key) {
     auto record = store_->snapshot().value()->get(key).value();
     return record ? record->value : "absent";
   }
-  // The view shows exactly what etcd has below the prefix.
-  void expect_truth() {
+  // Expects the view to contain exactly the keys that etcd has under the prefix.
+  void expect_view_matches_etcd() {
     auto all = store_->snapshot().value()->range("", "", 10'000).value();
     std::map<std::string, std::pair<std::string, Revision>> view;
     std::map<std::string, std::pair<std::string, Revision>> truth;

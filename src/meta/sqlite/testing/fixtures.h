@@ -1,5 +1,5 @@
-// The stores that the contract suite of MetadataStore runs on: SQLite on a real disk with several event loops, SQLite
-// in a simulated world, and the simulated store. For tests only.
+// Fixtures for the MetadataStore contract suite: SQLite on a real disk with several event loops, SQLite in a simulated
+// world, and the simulator's in-memory store.
 #pragma once
 
 #include <future>
@@ -13,9 +13,9 @@
 #include "io/wait.h"
 #include "meta/sqlite/store.h"
 #include "sim/ports/clock.h"
-#include "sim/ports/testing/harnesses.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/meta_store.h"
+#include "sim/ports/testing/harnesses.h"
 
 namespace hansa::meta::sqlite::testing {
 
@@ -23,9 +23,9 @@ class Fixture {
  public:
   virtual ~Fixture() = default;
   virtual MetadataStore& store() = 0;
-  // Runs all at once, on as many executors as there are, to their ends.
+  // Runs the tasks concurrently on all executors and waits for them.
   virtual void run_all(std::vector<io::Task<void>> tasks) = 0;
-  // Until followers have heard of everything and ended leases are gone.
+  // Waits until subscribers have received all changes and the keys of released leases are deleted.
   virtual void settle() = 0;
 
   Revision begin() { return store().snapshot().value()->revision(); }
@@ -43,10 +43,10 @@ class Fixture {
     return std::move(*out);
   }
   Result<CommitOutcome> commit(Commit commit) { return run(store().commit(std::move(commit))); }
-  // The revision of a commit that must succeed.
+  // Applies a commit that must succeed, and returns its revision.
   Revision committed(Commit commit) {
     const auto outcome = this->commit(std::move(commit));
-    HANSA_ASSERT(outcome && outcome->status == CommitStatus::committed, "this commit meets no obstacle");
+    HANSA_ASSERT(outcome && outcome->status == CommitStatus::committed, "the commit must succeed");
     return outcome->revision;
   }
   Revision put(std::string key, std::string value) {
@@ -83,7 +83,7 @@ class RealFixture final : public Fixture {
     }
     for (auto& thread : waiting) thread.join();
   }
-  // The writer tells followers first; what it was given before is done when this commit is.
+  // The writer works in order and notifies subscribers first, so all earlier work is done when this commit returns.
   void settle() override { put("settle", "x"); }
 
  private:
@@ -93,7 +93,7 @@ class RealFixture final : public Fixture {
   std::unique_ptr<Store> store_;
 };
 
-// A world with two nodes' executors.
+// A simulated world with the executors of two nodes.
 class WorldFixture : public Fixture {
  public:
   explicit WorldFixture(std::uint64_t seed) : world_({.seed = seed, .order = sim::Order::between_executors}) {}

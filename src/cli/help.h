@@ -1,0 +1,154 @@
+// The explanations and examples that `--help` prints below the options of each command.
+#pragma once
+
+namespace hansa::cli {
+
+inline constexpr const char* main_help = R"(Examples:
+  hansa serve                          Run a local registry on 127.0.0.1:5000
+  hansa serve config.json              Run a registry with a configuration file
+  hansa cluster init config.json       Create a cluster and print its join URL
+  hansa serve --join URL config.json   Add this machine to that cluster
+
+Run `hansa COMMAND --help` for the details of a command.
+Exit codes: 0 success, 1 failure, 2 usage error.)";
+
+inline constexpr const char* serve_help =
+    R"(SIGTERM or SIGINT stops the server. SIGHUP reloads the configuration and reopens the logs.
+`hansa cluster init` and `hansa cluster token` print the URL for --join.
+
+Examples:
+  hansa serve                          Listen on 127.0.0.1:5000, with data in the user's state directory
+  hansa serve config.json              Run a single node, or restart a cluster member
+  hansa serve --join URL config.json   Join a cluster)";
+
+inline constexpr const char* verify_help = R"(Reports every error in the file, and warns about keys that have no effect.
+
+Example:
+  hansa verify config.json)";
+
+inline constexpr const char* schema_help = R"(Example:
+  hansa schema > hansa.schema.json)";
+
+inline constexpr const char* scrub_help =
+    R"(Uses the running server if there is one. Corrupt blobs are moved to quarantine.
+Exits with code 1 if any blob is corrupt, unreadable or missing.
+
+Examples:
+  hansa scrub config.json
+  hansa scrub --rate 50 config.json    Read at most 50 MiB per second)";
+
+inline constexpr const char* gc_help = R"(Examples:
+  hansa gc config.json
+  hansa gc --dry-run config.json
+  hansa gc --undo --repository team/app config.json)";
+
+inline constexpr const char* backup_help =
+    R"(The backup contains a snapshot of the metadata and hard links to the blobs.
+Copy it to another machine, then delete it. In a cluster, use `hansa cluster backup`.
+
+Example:
+  hansa backup /data/backup config.json)";
+
+inline constexpr const char* import_help =
+    R"(Stop both the source and the destination registry first. Blobs are verified and hard-linked,
+and the originals are not changed.
+
+Examples:
+  hansa import /var/lib/zot config.json
+  hansa import ./image --root /var/lib/hansa --name team/app
+  hansa import --remove-originals config.json)";
+
+inline constexpr const char* mirrors_help =
+    R"(A client with this file needs no load balancer and fails over between members by itself.
+The first line of the output shows where to install the file.
+
+Examples:
+  hansa mirrors containerd config.json --name registry.example --client worker1
+  hansa mirrors podman config.json --name registry.example)";
+
+inline constexpr const char* cluster_help =
+    R"(Run these commands on a member. init, restore and recover need its server to be stopped.
+The others need it to be running.
+
+Example: create a cluster
+  hansa cluster init config.json       On the first machine; prints the join URL
+  hansa serve config.json              On the first machine
+  hansa serve --join URL config.json   On each other machine
+  hansa cluster status config.json     On any member)";
+
+inline constexpr const char* init_help =
+    R"(Creates a certificate authority, starts etcd and prints the join URL on standard output.
+The images of a single node in the same data directory become the cluster's images.
+Stop the server first. A cluster with an external etcd does not need this command.
+
+Example:
+  hansa cluster init config.json && hansa serve config.json)";
+
+inline constexpr const char* status_help =
+    R"(The first table lists the members. STORES BLOBS shows whether a member is assigned replicas
+of blobs, and MISSING BLOBS shows what it still has to fetch. The second table lists the members
+that run etcd. Each problem is printed as a line that starts with "degraded:".
+
+Examples:
+  hansa cluster status config.json
+  hansa cluster status --json config.json)";
+
+inline constexpr const char* drain_help =
+    R"(The member leaves the cluster when the other members have replicas of all its blobs.
+Follow the progress with `hansa cluster status`. For a dead member, use `hansa cluster forget`.
+
+Example:
+  hansa cluster drain ff4ecd26de8cfb7c config.json)";
+
+inline constexpr const char* undrain_help = R"(Example:
+  hansa cluster undrain ff4ecd26de8cfb7c config.json)";
+
+inline constexpr const char* forget_help =
+    R"(Use this when a member's machine or disk will not return. `hansa cluster status` must already
+show the member as not alive. For a live member, use `hansa cluster drain`.
+
+Example:
+  hansa cluster forget ff4ecd26de8cfb7c config.json)";
+
+inline constexpr const char* may_stop_help =
+    R"(Exits with code 0 if the member can stop. Otherwise prints the reason and exits with code 1.
+Run it before each step of a rolling restart.
+
+Examples:
+  hansa cluster may-stop config.json && systemctl restart hansa
+  hansa cluster may-stop ff4ecd26de8cfb7c config.json)";
+
+inline constexpr const char* token_help = R"(Keep the URL secret, because any machine can join with it.
+
+Example:
+  hansa cluster token config.json      On a member
+  hansa serve --join URL config.json   On the new machine)";
+
+inline constexpr const char* clear_alarm_help =
+    R"(While the alarm is raised, garbage collection deletes no blobs. Clear it only after you have
+checked that the metadata is correct. `hansa cluster status` shows the cause.
+
+Example:
+  hansa cluster clear-alarm config.json)";
+
+inline constexpr const char* cluster_backup_help =
+    R"(The server writes FILE and FILE.json. The backup does not contain blobs; copy them separately.
+
+Example:
+  hansa cluster backup /backup/metadata.db config.json)";
+
+inline constexpr const char* restore_help =
+    R"(Run this on one machine while its server is stopped, then follow the printed instructions.
+The backup contains only metadata, so the blobs must come from the members' disks or from a copy.
+
+Example:
+  hansa cluster restore /backup/metadata.db config.json)";
+
+inline constexpr const char* recover_help =
+    R"(Creates a new cluster from this machine's etcd data. Use it only if the other voters will never
+return. Stop the server first, then follow the printed instructions.
+
+Example:
+  hansa cluster recover config.json)";
+
+}  // namespace hansa::cli

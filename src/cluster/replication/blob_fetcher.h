@@ -1,0 +1,100 @@
+// BlobFetcher copies a blob that this node lacks from a peer into the local store.
+//
+// All concurrent callers for one digest share one fetch, which continues even if they are cancelled. A fetch tries one
+// peer after another and resumes at the offset where the previous peer failed. If the local disk is full, clients get
+// the blob through memory instead (pass_through_fetcher.h).
+//
+// All three operations fail with:
+//   ErrorCode::unavailable        if no peer can supply the blob now (Subject::blob)
+//   ErrorCode::out_of_space, io   if the local disk is full or fails
+//   ErrorCode::too_many           if a concurrency or memory limit is reached
+//   ErrorCode::cancelled          if the caller is cancelled or the node stops
+//
+// Thread safety: may be used from the thread of any executor.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "cluster/replication/in_flight_fetches.h"
+#include "cluster/replication/pass_through_fetcher.h"
+#include "cluster/replication/peer_selector.h"
+#include "cluster/replication/replication_options.h"
+#include "cluster/replication/staging_registry.h"
+#include "io/rate_limiter.h"
+#include "io/scope.h"
+#include "io/semaphore.h"
+
+namespace hansa::cluster {
+
+class BlobFetcher {
+ public:
+  // What the caller knows about the local file of a blob.
+  enum class LocalReplica : std::uint8_t {
+    usable,      // Use the local file if there is one.
+    unreadable,  // Reading the local file failed. Replace it with the replica of a peer.
+  };
+
+  BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector,
+              StagingRegistry& staging, InFlightFetches& in_flight);
+
+  // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
+  void run(io::TaskScope& scope) { scope_ = &scope; }
+
+  // Opens the blob in the local store, and first fetches all of it if it is missing. While the disk is full, this works
+  // only for blobs of up to max_uncached_size bytes.
+  io::Task<Result<std::shared_ptr<blob::BlobReader>>> fetch(oci::Digest digest,
+                                                            LocalReplica local = LocalReplica::usable);
+
+  // Works like fetch(), but returns as soon as the first bytes have arrived. The reader withholds the last bytes until
+  // the digest is verified, and fails if it does not match (H11). Use it only for callers that read to the end.
+  io::Task<Result<std::shared_ptr<blob::BlobReader>>> stream(oci::Digest digest,
+                                                             LocalReplica local = LocalReplica::usable);
+
+  // Fetches the blob at low priority. On success the blob is in the local store.
+  //
+  // A large blob comes only from a peer that is not busy, which may itself still be receiving it. The members thus form
+  // chains and trees instead of all reading from the node that took the upload. All backfills together are limited to
+  // backfill_rate. A backfill loses these restrictions when a client starts to wait for the same blob.
+  io::Task<Result<void>> backfill(oci::Digest digest);
+
+  // Return the totals of all successful fetches and backfills since the process started.
+  std::uint64_t fetched_blobs() const { return fetched_blobs_; }
+  std::uint64_t fetched_bytes() const { return fetched_bytes_; }
+
+ private:
+  struct Download;
+
+  io::Task<Result<FetchResult>> join_fetch(oci::Digest digest, bool background, WaitUntil until);
+  void start_fetch(oci::Digest digest, bool background);
+  io::Task<void> run_fetch(oci::Digest digest, bool background);
+  io::Task<Result<FetchResult>> download_or_buffer(oci::Digest digest, bool background);
+  io::Semaphore& semaphore_for(const oci::Digest& digest, bool background);
+  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open_fetched(oci::Digest digest);
+
+  io::Task<Result<void>> download_to_store(oci::Digest digest, bool background);
+  io::Task<Result<void>> try_each_peer(Download* download);
+  io::Task<Result<void>> download_from(io::NodeId source, Download* download);
+  io::Task<Result<void>> restart(Download* download);
+  io::Task<void> discard(Download* download);
+  void update_first_bulk_round(const Download& download);
+
+  const ReplicationPorts ports_;
+  const ReplicationOptions options_;
+  PeerSelector& selector_;
+  StagingRegistry& staging_;
+  InFlightFetches& in_flight_;
+  PassThroughFetcher pass_through_;
+  io::Semaphore large_fetches_;
+  io::Semaphore small_fetches_;
+  io::Semaphore backfills_;
+  io::RateLimiter backfill_limiter_;
+  io::TaskScope* scope_ = nullptr;
+  // The round at which the next download starts to count towards max_bulk_rounds.
+  std::atomic<int> first_bulk_round_ = 0;
+  std::atomic<std::uint64_t> fetched_blobs_ = 0;
+  std::atomic<std::uint64_t> fetched_bytes_ = 0;
+};
+
+}  // namespace hansa::cluster

@@ -1,0 +1,59 @@
+// BlobReplication owns and wires the components that move blob data between the members of a cluster:
+//
+//   QuorumWriter     stores a pushed blob on a write quorum before the push commits
+//   BlobFetcher      fetches a blob that this node lacks from a peer
+//   PeerBlobServer   answers the blob requests of peers
+//
+// See docs/design/replication.md.
+//
+// Thread safety: may be used from the thread of any executor. The ports must outlive this object, and this object must
+// outlive all calls to it and the handlers that serve() registers.
+#pragma once
+
+#include <string>
+
+#include "cluster/peer_dispatch.h"
+#include "cluster/replication/blob_fetcher.h"
+#include "cluster/replication/in_flight_fetches.h"
+#include "cluster/replication/peer_blob_server.h"
+#include "cluster/replication/peer_selector.h"
+#include "cluster/replication/quorum_writer.h"
+#include "cluster/replication/replication_options.h"
+#include "cluster/replication/staging_registry.h"
+#include "io/scope.h"
+
+namespace hansa::cluster {
+
+class BlobReplication {
+ public:
+  using Ports = ReplicationPorts;
+
+  explicit BlobReplication(Ports ports, ReplicationOptions options = {})
+      : selector_(ports, options),
+        writer_(ports, options, selector_),
+        fetcher_(ports, options, selector_, staging_, in_flight_),
+        server_(ports, options, staging_, in_flight_) {}
+
+  // Registers the handlers of the peer verbs blob.get, blob.put and blob.receipt.
+  void serve(PeerDispatch& dispatch) { server_.serve(dispatch); }
+
+  // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
+  void run(io::TaskScope& scope) { fetcher_.run(scope); }
+
+  QuorumWriter& writer() { return writer_; }
+  BlobFetcher& fetcher() { return fetcher_; }
+  PeerBlobServer& server() { return server_; }
+
+  // Returns true while a fetch or a peer's blob.put writes the staged file `id`. Cleanup must not discard that file.
+  bool is_staging(const std::string& id) const { return staging_.contains(id); }
+
+ private:
+  PeerSelector selector_;
+  StagingRegistry staging_;
+  InFlightFetches in_flight_;
+  QuorumWriter writer_;
+  BlobFetcher fetcher_;
+  PeerBlobServer server_;
+};
+
+}  // namespace hansa::cluster

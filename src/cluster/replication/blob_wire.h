@@ -1,0 +1,44 @@
+// Encodes and decodes the JSON arguments and results of the blob verbs, which cluster/peer_dispatch.h lists. Members of
+// different versions exchange these messages, so the field names must not change. Private to this module.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "blob/store.h"
+#include "catalog/records/records.h"
+#include "oci/digest.h"
+
+namespace hansa::cluster::wire {
+
+struct GetOptions {
+  // The request is a backfill. For a large blob, a busy peer fails with ErrorCode::too_many instead of queueing it.
+  bool background = false;
+  // The peer may serve a blob that it is still fetching if its distance is at most this (see in_flight_fetches.h).
+  std::uint64_t distance = 0;
+};
+
+// The arguments of any blob verb. Fields that the verb does not have keep their defaults.
+struct BlobArguments {
+  oci::Digest digest;
+  std::uint64_t offset = 0;
+  std::uint64_t size = 0;
+  GetOptions get;
+};
+
+std::string encode_receipt_arguments(const oci::Digest& digest);
+std::string encode_get_arguments(const oci::Digest& digest, std::uint64_t offset, const GetOptions& get);
+std::string encode_put_arguments(const oci::Digest& digest, std::uint64_t size);
+std::string encode_receipt(const blob::DurabilityReceipt& receipt);
+std::string encode_size(std::uint64_t size, std::uint64_t distance = 0);
+
+// These fail with ErrorCode::invalid if the text is malformed.
+Result<BlobArguments> decode_arguments(std::string_view text);
+Result<catalog::ReplicaReceipt> decode_receipt(std::string_view text);
+Result<std::uint64_t> decode_size(std::string_view text);
+
+// Returns the peer's distance from the result of a blob.get. 0 means that the peer has the complete blob.
+std::uint64_t decode_distance(std::string_view text);
+
+}  // namespace hansa::cluster::wire

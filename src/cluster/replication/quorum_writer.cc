@@ -1,0 +1,107 @@
+#include "cluster/replication/quorum_writer.h"
+
+#include <algorithm>
+
+#include "cluster/replication/blob_transfer.h"
+#include "cluster/replication/blob_wire.h"
+#include "io/stall_timeout.h"
+
+namespace hansa::cluster {
+
+QuorumWriter::QuorumWriter(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector)
+    : ports_(ports), options_(options), selector_(selector), sends_("sending blobs to peers", options.max_sends) {}
+
+// The local replica counts towards the quorum under the same rule as in the commit.
+Result<std::uint64_t> QuorumWriter::remote_replicas_needed() {
+  HANSA_TRY(auto view, ports_.catalog.snapshot());
+  HANSA_TRY(const auto layout, view.layout());
+  if (!layout) {
+    return make_error(ErrorCode::unavailable, "the cluster has no layout yet, because its first start is not complete");
+  }
+  const std::string& self = ports_.members.self().value();
+  HANSA_TRY(const auto node, view.node(self));
+  const bool local_counts = node && catalog::counts_for_pushes(self, node->record, layout->record);
+  const std::uint64_t quorum = layout->record.write_copies;
+  return local_counts && quorum > 0 ? quorum - 1 : quorum;
+}
+
+// The commit makes the binding check. This one only avoids submitting a receipt that the commit would reject.
+bool QuorumWriter::is_acceptable(const MemberState& member, const catalog::ReplicaReceipt& receipt) const {
+  return receipt.node == member.id.value() && receipt.disk == member.record.disk &&
+         receipt.tick + 1 >= ports_.catalog.newest_tick();
+}
+
+std::vector<io::NodeId> QuorumWriter::relay_candidates() {
+  const auto needed = remote_replicas_needed();
+  if (!needed || *needed == 0) return {};
+  std::vector<io::NodeId> ids;
+  for (auto& member : selector_.write_targets()) ids.push_back(std::move(member.id));
+  return ids;
+}
+
+io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
+    oci::Digest digest, std::uint64_t size, blob::DurabilityReceipt own,
+    std::optional<catalog::ReplicaReceipt> relayed) {
+  std::vector<catalog::ReplicaReceipt> receipts{
+      {.node = std::move(own.node), .disk = std::move(own.disk), .tick = own.tick}};
+  HANSA_CO_TRY(const auto needed, remote_replicas_needed());
+  if (needed == 0) co_return receipts;
+  std::string failures;
+  auto targets = selector_.write_targets();
+  if (relayed) {
+    const auto issuer =
+        std::ranges::find(targets, relayed->node, [](const MemberState& member) { return member.id.value(); });
+    if (issuer != targets.end() && is_acceptable(*issuer, *relayed)) {
+      receipts.push_back(*std::move(relayed));
+      if (receipts.size() > needed) co_return receipts;
+      targets.erase(issuer);
+    }
+  }
+  for (auto& member : targets) {
+    auto receipt = co_await receipt_from(member, digest, size);
+    if (receipt && is_acceptable(member, *receipt)) {
+      receipts.push_back(*std::move(receipt));
+      if (receipts.size() > needed) co_return receipts;
+      continue;
+    }
+    if (!receipt && receipt.error().code == ErrorCode::cancelled) co_return receipt.error();
+    const std::string error = receipt ? "the receipt is for another disk or has expired" : receipt.error().message;
+    ports_.log.warn("failed to replicate a blob to a peer",
+                    {{"node", member.id.value()}, {"digest", digest.text()}, {"error", error}});
+    append_failure(failures, member.id, error);
+  }
+  co_return make_error(ErrorCode::unavailable, Subject::blob,
+                       "only " + std::to_string(receipts.size() - 1) + " of " + std::to_string(needed) +
+                           " required replicas of " + digest.text() +
+                           " could be stored on other members; try again later" + failures);
+}
+
+// Sends the data only if the peer does not have the blob yet.
+io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::receipt_from(MemberState member, oci::Digest digest,
+                                                                     std::uint64_t size) {
+  auto response = co_await call_peer(ports_.peers, options_.request_timeout, member.id, "blob.receipt",
+                                     wire::encode_receipt_arguments(digest));
+  if (response) co_return wire::decode_receipt(response->result);
+  if (response.error().code != ErrorCode::not_found) co_return response.error();
+  co_return co_await send(member.id, digest, size);
+}
+
+io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::send(io::NodeId to, oci::Digest digest, std::uint64_t size) {
+  HANSA_CO_TRY(const auto permit, co_await sends_.take(options_.local_queue_timeout));
+  HANSA_CO_TRY(auto reader, co_await ports_.blobs.open(digest));
+  const PeerSelector::ActiveSend active(selector_, to);
+  auto source = std::make_shared<StoredBlobSource>(std::move(reader), 0, std::nullopt);
+  io::PeerRequest request{.verb = "blob.put", .arguments = wire::encode_put_arguments(digest, size), .body = source};
+  // This node sees no progress during the peer's fsync, so a longer timeout applies after the last byte.
+  const io::Duration sync = options_.sync_timeout * static_cast<io::Duration::rep>(1 + size / GiB);
+  io::StallLimit limit = [source, sync, stall = options_.send_stall_timeout] {
+    return source->at_end() ? sync : stall;
+  };
+  io::ProgressCounter progress = [source] { return source->offset(); };
+  HANSA_CO_TRY(const auto response,
+               co_await io::with_stall_timeout(std::move(limit), std::move(progress),
+                                               ports_.peers.call(std::move(to), std::move(request))));
+  co_return wire::decode_receipt(response.result);
+}
+
+}  // namespace hansa::cluster

@@ -1,0 +1,49 @@
+// QuorumWriter stores a pushed blob on W members of the layout, where W is the layout's write quorum, and collects
+// their receipts. A push commits only with these receipts, so the catalog never references a blob with too few replicas
+// (P1, H1, H4).
+//
+// Thread safety: may be used from the thread of any executor.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "cluster/replication/peer_selector.h"
+#include "cluster/replication/replication_options.h"
+#include "io/semaphore.h"
+
+namespace hansa::cluster {
+
+class QuorumWriter {
+ public:
+  QuorumWriter(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector);
+
+  // Returns the local receipt `own` and as many receipts of peers as the quorum needs. Sends the blob from the local
+  // store to peers that lack it, and moves on to the next peer if one fails or stalls. `relayed` is the receipt of a
+  // peer that already received the blob through a relay (relay.h). Contacts no peer if the local replica is a quorum.
+  // Fails with ErrorCode::unavailable if too few peers store the blob.
+  io::Task<Result<std::vector<catalog::ReplicaReceipt>>> replicate(
+      oci::Digest digest, std::uint64_t size, blob::DurabilityReceipt own,
+      std::optional<catalog::ReplicaReceipt> relayed = std::nullopt);
+
+  // Returns the peers to which an upload may be relayed, best first. Returns none if the local replica is a quorum.
+  std::vector<io::NodeId> relay_candidates();
+
+  // Records that the peer delayed an upload. For slow_peer_penalty, other peers are preferred for new replicas.
+  void note_slow(const io::NodeId& id) { selector_.note_slow(id); }
+  bool is_slow(const io::NodeId& id) const { return selector_.is_slow(id); }
+
+ private:
+  Result<std::uint64_t> remote_replicas_needed();
+  bool is_acceptable(const MemberState& member, const catalog::ReplicaReceipt& receipt) const;
+  io::Task<Result<catalog::ReplicaReceipt>> receipt_from(MemberState member, oci::Digest digest, std::uint64_t size);
+  io::Task<Result<catalog::ReplicaReceipt>> send(io::NodeId to, oci::Digest digest, std::uint64_t size);
+
+  const ReplicationPorts ports_;
+  const ReplicationOptions options_;
+  PeerSelector& selector_;
+  io::Semaphore sends_;
+};
+
+}  // namespace hansa::cluster

@@ -1,0 +1,66 @@
+// The dependencies and limits that the components of BlobReplication share.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/log.h"
+#include "blob/store.h"
+#include "catalog/catalog.h"
+#include "cluster/membership/membership.h"
+#include "io/clock.h"
+#include "io/peer_network.h"
+#include "io/random.h"
+#include "io/time.h"
+
+namespace hansa::cluster {
+
+struct ReplicationPorts {
+  io::PeerNetwork& peers;
+  const Membership& members;
+  blob::BlobStore& blobs;
+  catalog::Catalog& catalog;
+  io::Clock& clock;
+  io::Random& random;
+  Logger& log;
+};
+
+struct ReplicationOptions {
+  // Bytes per second for all backfills together. 0 means no limit.
+  std::uint64_t backfill_rate = 0;
+
+  // Limits on concurrent transfers. Each kind has its own limit, so that it never waits for another kind (T8).
+  std::size_t max_sends = 16;          // blob.put requests to peers
+  std::size_t max_receives = 32;       // blob.put requests from peers
+  std::size_t max_fetches = 16;        // fetches of large blobs for clients
+  std::size_t max_small_fetches = 32;  // fetches of small blobs, including manifests, for clients
+  std::size_t max_backfills = 16;      // background fetches
+  std::size_t max_serves = 64;         // blob.get requests from peers, except bulk transfers
+  std::size_t max_bulk_serves = 1;     // bulk transfers to peers
+
+  // A blob of at least this many bytes is large. The backfill of a large blob is a "bulk transfer", which a peer
+  // refuses at once if it is busy.
+  std::uint64_t large_blob_size = 1024 * 1024;
+  // The pause before a fetch tries all peers again.
+  io::Duration retry_delay = std::chrono::milliseconds(100);
+  // After this many rounds over busy peers, a backfill requests the blob in the same way as a fetch for a client.
+  int max_bulk_rounds = 60;
+
+  // The deadline for a peer's response to a request without a body.
+  io::Duration request_timeout = std::chrono::seconds(2);
+  // A fetch that receives no byte for this long moves to another peer (T9).
+  io::Duration fetch_stall_timeout = std::chrono::seconds(2);
+  // A blob.put that transfers no byte for this long fails, and the sender moves to another peer.
+  io::Duration send_stall_timeout = std::chrono::seconds(5);
+  // The time allowed for the peer's fsync. The same time is added for each GiB of the blob.
+  io::Duration sync_timeout = std::chrono::seconds(10);
+  // How long a peer's request may wait for one of the concurrency limits of this node.
+  io::Duration peer_queue_timeout = std::chrono::seconds(1);
+  // How long a send or a fetch of this node may wait for its concurrency limit.
+  io::Duration local_queue_timeout = std::chrono::seconds(30);
+  // How long a slow peer ranks behind the other live peers as a target for new replicas.
+  io::Duration slow_peer_penalty = std::chrono::minutes(10);
+};
+
+}  // namespace hansa::cluster

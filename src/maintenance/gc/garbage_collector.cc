@@ -1,0 +1,230 @@
+#include "maintenance/gc/garbage_collector.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "io/wait.h"
+#include "maintenance/gc/for_each_repository.h"
+
+namespace hansa::maintenance {
+namespace {
+
+constexpr std::size_t scan_rows = 1000;  // Rows that one read transaction examines, so that it stays short (T7).
+constexpr std::size_t blob_page = 500;   // Files that are listed at a time.
+constexpr io::Duration busy_retry_delay = std::chrono::minutes(1);  // After a cycle that did not get the lock.
+
+// Returns the text that a dry run prints for `item`, or an empty string if it prints nothing.
+std::string describe_removal(const catalog::SweepItem& item, const oci::RepositoryName& name) {
+  switch (item.kind) {
+    case catalog::SweepKind::manifest: return "untagged manifest " + name.text() + "@" + item.digest.text();
+    case catalog::SweepKind::link: return "unused blob " + name.text() + "@" + item.digest.text();
+    default: return {};  // Other kinds are leftovers of earlier removals.
+  }
+}
+
+}  // namespace
+
+GarbageCollector::GarbageCollector(Dependencies deps, const Options& options)
+    : deps_(std::move(deps)), options_(options), dry_run_leader_(deps_.store, deps_.catalog, "dry-run") {}
+
+io::Task<void> GarbageCollector::run() {
+  io::Duration wait = first_wait(options_, options_.interval);
+  while (true) {
+    auto slept = co_await io::sleep_for(std::exchange(wait, options_.interval));
+    if (!slept) co_return;
+    auto done = options_.retention.dry_run ? co_await log_dry_run() : co_await collect();
+    if (done) continue;
+    if (done.error().code == ErrorCode::cancelled) co_return;
+    // Retry soon, so that a daily backup which coincides with the daily cycle does not prevent collection forever.
+    if (done.error().code == ErrorCode::conflict) wait = std::min(options_.interval, busy_retry_delay);
+    deps_.log.warn("failed to finish a garbage collection cycle; the next cycle will continue the work",
+                   {{"error", done.error().message}});
+  }
+}
+
+io::Task<Result<void>> GarbageCollector::collect() {
+  if (options_.retention.dry_run) {
+    co_return make_error(
+        ErrorCode::conflict,
+        "garbage collection is disabled while storage.retention.dryRun is true; request a dry run instead");
+  }
+  const TryLock lock = deps_.lock.try_acquire();
+  if (!lock.owns_lock()) co_return CollectionLock::busy_error();
+  HANSA_CO_CHECK(co_await deps_.references.load_all());
+  // Only the leader sweeps records, but every node sweeps its own blob files.
+  const auto leader = co_await deps_.remover.hold_leadership();
+  Result<void> records;
+  if (!leader) records = leader.error();
+  if (leader && *leader) {
+    records = co_await for_each_repository(
+        deps_.catalog, [this](oci::RepositoryName name) { return sweep_or_skip_repository(std::move(name)); });
+  }
+  // Periodic collection is off here, so this was a manual run. Let another node take over.
+  if (!options_.collect) deps_.remover.release_leadership();
+  // A full disk rejects commits. Sweep blob files anyway, because that frees space for the next commit.
+  if (!records && records.error().code != ErrorCode::out_of_space) co_return records;
+  auto check = [this] { return !deps_.may_sweep || deps_.may_sweep(); };
+  const bool may_sweep = co_await io::blocking(io::Pool::maintenance, std::move(check));
+  if (!may_sweep) {
+    deps_.log.warn(
+        "skipped removing blob files because the metadata store has an alarm or the data directory is not in place");
+    co_return records;
+  }
+  HANSA_CO_CHECK(co_await sweep_blob_files());
+  co_return records;
+}
+
+// An error that is specific to one repository must not stop the collection of other repositories and of blob files.
+io::Task<Result<void>> GarbageCollector::sweep_or_skip_repository(oci::RepositoryName name) {
+  const std::string text = name.text();
+  auto swept = co_await sweep_repository(std::move(name));
+  if (swept) co_return swept;
+  const ErrorCode code = swept.error().code;
+  const bool repository_specific =
+      code == ErrorCode::invalid || code == ErrorCode::corrupt || code == ErrorCode::internal;
+  if (!repository_specific) co_return swept;
+  deps_.log.error("failed to collect garbage in a repository; skipping it",
+                  {{"repository", text}, {"error", swept.error().message}});
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> GarbageCollector::sweep_repository(oci::RepositoryName name) {
+  HANSA_CO_CHECK(co_await deps_.retention.expire_tags(name));
+  HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));
+  std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
+  while (cursor) {
+    HANSA_CO_TRY(auto items, co_await next_removals(name, policy, cursor));
+    if (!items.empty()) HANSA_CO_CHECK(co_await sweep_chunks(name, policy.rules, std::move(items)));
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removals(
+    const oci::RepositoryName& name, const SweepPolicy& policy, std::optional<catalog::SweepCursor>& cursor) {
+  io::TaskContext& context = co_await io::current_context();
+  if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
+  // A page reads thousands of rows, and pages follow each other without a pause if nothing is removable, so this work
+  // must not run on the event loop.
+  auto query = [this, &name, &policy, from = *cursor]() -> Result<catalog::SweepPage> {
+    HANSA_TRY(auto view, deps_.catalog.snapshot());
+    HANSA_TRY(const catalog::SweepRules rules, policy.rules_in(view));
+    HANSA_TRY(auto page, view.sweep_candidates(name, rules, from, scan_rows));
+    std::vector<catalog::SweepItem> removed;
+    for (catalog::SweepItem& item : page.items) {
+      HANSA_TRY(const bool kept, policy.keeps(view, name, item));
+      if (!kept) removed.push_back(std::move(item));
+    }
+    page.items = std::move(removed);
+    return page;
+  };
+  HANSA_CO_TRY(auto page, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  cursor = page.next;
+  co_return std::move(page.items);
+}
+
+// Chunks are independent. Removing an unreferenced record never makes another record referenced, so the sweep may stop
+// after any chunk.
+io::Task<Result<void>> GarbageCollector::sweep_chunks(oci::RepositoryName name, catalog::SweepRules rules,
+                                                      std::vector<catalog::SweepItem> items) {
+  for (std::size_t at = 0; at < items.size(); at += catalog::max_sweep_records) {
+    HANSA_CO_TRY(const auto leader, co_await deps_.remover.hold_leadership());
+    if (!leader) co_return Result<void>{};  // Another node has become the leader.
+    const std::size_t count = std::min(catalog::max_sweep_records, items.size() - at);
+    const auto first = items.begin() + static_cast<std::ptrdiff_t>(at);
+    std::vector<catalog::SweepItem> chunk(first, first + static_cast<std::ptrdiff_t>(count));
+    catalog::Planner plan = [name, rules, chunk = std::move(chunk), leader](const catalog::Planning& planning) {
+      return plan_sweep(planning, name, chunk, rules, leader);
+    };
+    HANSA_CO_TRY(const std::size_t removed, co_await deps_.remover.remove(std::move(plan)));
+    swept_records_ += removed;
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> GarbageCollector::sweep_blob_files() {
+  // Empty the trash first, so that this happens even if the sweep fails.
+  HANSA_CO_TRY(const auto removed, co_await deps_.blobs.empty_trash());
+  if (removed > 0) deps_.log.info("deleted previously swept blob files from the trash", {{"count", removed}});
+  std::optional<oci::Digest> after;
+  io::TaskContext& context = co_await io::current_context();
+  while (true) {
+    HANSA_CO_TRY(const auto page, co_await deps_.blobs.list(after, blob_page));
+    for (std::size_t at = 0; at < page.size(); at += blob_page) {
+      const auto begin = page.begin() + static_cast<std::ptrdiff_t>(at);
+      const auto count = static_cast<std::ptrdiff_t>(std::min(blob_page, page.size() - at));
+      HANSA_CO_CHECK(co_await sweep_page({begin, begin + count}));
+      if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
+    }
+    if (page.size() < blob_page) break;
+    after = page.back().digest;
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> GarbageCollector::sweep_page(std::vector<blob::StoredBlob> page) {
+  // Each blob is checked twice: cheaply here, and again by the store while it holds the digest's lock.
+  auto query = [this, &page]() -> Result<std::vector<oci::Digest>> {
+    // Ask again after listing, because the files may belong to a disk that was mounted in the meantime.
+    if (deps_.may_sweep && !deps_.may_sweep()) return std::vector<oci::Digest>{};
+    return find_unreferenced(page);
+  };
+  HANSA_CO_TRY(const auto candidates, co_await io::blocking(io::Pool::metadata, std::move(query)));
+  if (candidates.empty()) co_return Result<void>{};
+  std::function<bool(const oci::Digest&)> still_unreferenced = [this](const oci::Digest& digest) {
+    auto view = deps_.catalog.snapshot();
+    if (!view) return false;
+    const auto referenced = view->is_referenced(digest);
+    return referenced && !*referenced;
+  };
+  HANSA_CO_TRY(const std::size_t swept, co_await deps_.blobs.sweep(candidates, std::move(still_unreferenced)));
+  swept_blobs_ += swept;
+  co_return Result<void>{};
+}
+
+// Returns the blobs of `page` that no record references.
+Result<std::vector<oci::Digest>> GarbageCollector::find_unreferenced(const std::vector<blob::StoredBlob>& page) {
+  HANSA_TRY(auto view, deps_.catalog.snapshot());
+  std::vector<oci::Digest> unreferenced;
+  for (const auto& entry : page) {
+    HANSA_TRY(const bool referenced, view.is_referenced(entry.digest));
+    if (!referenced) unreferenced.push_back(entry.digest);
+  }
+  return unreferenced;
+}
+
+// Only one node logs the dry run, because all nodes of a cluster would log the same lines.
+io::Task<Result<void>> GarbageCollector::log_dry_run() {
+  HANSA_CO_TRY(const auto leader, co_await dry_run_leader_.hold());
+  if (!leader) co_return Result<void>{};
+  co_return co_await dry_run(
+      [this](const std::string& line) { deps_.log.info("garbage collection dry run", {{"outcome", line}}); });
+}
+
+io::Task<Result<void>> GarbageCollector::dry_run(PrintLine print) {
+  const TryLock lock = deps_.lock.try_acquire();
+  if (!lock.owns_lock()) co_return CollectionLock::busy_error();
+  co_return co_await for_each_repository(
+      deps_.catalog, [this, &print](oci::RepositoryName name) { return dry_run_repository(std::move(name), print); });
+}
+
+io::Task<Result<void>> GarbageCollector::dry_run_repository(oci::RepositoryName name, const PrintLine& print) {
+  std::size_t reported = 0;
+  const auto report = [&reported, &print, &name](const std::string& what, const std::string& cause) {
+    if (what.empty()) return;
+    if (++reported < RetentionEnforcer::max_reported_removals) print("would remove " + what + " (" + cause + ")");
+    if (reported == RetentionEnforcer::max_reported_removals) print("would remove more from repository " + name.text());
+  };
+  HANSA_CO_TRY(const auto expiring, co_await deps_.retention.find_expiring_tags(name));
+  for (const Expiring& one : expiring) {
+    report("tag " + name.text() + ":" + one.tag.tag.text() + " of " + one.digest.text(), one.reason);
+  }
+  HANSA_CO_TRY(const auto policy, co_await deps_.retention.sweep_policy(name));
+  std::optional<catalog::SweepCursor> cursor = catalog::SweepCursor{};
+  while (cursor && reported < RetentionEnforcer::max_reported_removals) {
+    HANSA_CO_TRY(const auto items, co_await next_removals(name, policy, cursor));
+    for (const catalog::SweepItem& item : items) report(describe_removal(item, name), "unreferenced");
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,37 @@
+// Settings of background maintenance, and the timing that is derived from them.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include "base/bytes.h"
+#include "io/clock.h"
+#include "maintenance/retention/retention.h"
+
+namespace hansa::maintenance {
+
+// Shorter grace periods are raised to this value.
+inline constexpr io::Duration smallest_grace = std::chrono::seconds(4);
+
+struct Options {
+  bool collect = true;                            // Whether garbage collection runs periodically (storage.gc).
+  io::Duration grace = std::chrono::hours(1);     // How long unreferenced content is kept (storage.gcDelay).
+  io::Duration interval = std::chrono::hours(1);  // Time between collection cycles (storage.gcInterval).
+  io::Duration untagged_grace{};                  // For untagged manifests (storage.retention.delay); 0 means `grace`.
+  Retention retention = {};                       // With `dry_run`, periodic cycles only log what they would remove.
+  io::Duration scrub_interval{};                  // Time between scrubs; 0 disables the periodic scrub.
+  std::uint64_t scrub_bytes_per_second = 50 * MiB;  // Rate limit of the periodic scrub.
+  // How much of the current GC tick had elapsed when the previous process shut down cleanly. Zero in a cluster, where
+  // other nodes may have advanced the GC clock since then.
+  io::Duration measured{};
+};
+
+// Returns the length of a GC tick: one eighth of the shorter grace period, and at most one hour.
+io::Duration tick_length(const Options& options);
+
+// Returns the delay from startup to the first run of a job that repeats every `interval`. The delay is short enough
+// that a node which restarts daily still runs the job. It spans three ticks where `interval` allows, because a process
+// may remove blob files only after it has run for two.
+io::Duration first_wait(const Options& options, io::Duration interval);
+
+}  // namespace hansa::maintenance

@@ -1,0 +1,190 @@
+#include "registry/blob_service.h"
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "registry/permissions.h"
+#include "registry/ticket.h"
+
+namespace hansa::registry {
+namespace {
+
+Error no_blob(const oci::RepositoryName& repository, const oci::Digest& digest) {
+  return make_error(ErrorCode::not_found, Subject::blob,
+                    "the repository " + repository.text() + " has no blob " + digest.text());
+}
+
+BlobHead make_blob_head(const oci::Digest& digest, const catalog::BlobState& state, bool stale) {
+  return {.digest = digest, .size = state.size, .media_type = state.media_type, .stale = stale};
+}
+
+// Returns a pointer to `reader` that also keeps `handle` alive.
+std::shared_ptr<blob::BlobReader> attach_handle(std::shared_ptr<blob::BlobReader> reader,
+                                                std::shared_ptr<const void> handle) {
+  struct Both {
+    std::shared_ptr<blob::BlobReader> reader;
+    std::shared_ptr<const void> handle;
+  };
+  blob::BlobReader* raw = reader.get();
+  return {std::make_shared<Both>(Both{std::move(reader), std::move(handle)}), raw};
+}
+
+}  // namespace
+
+io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryName repository, oci::Digest digest) {
+  HANSA_CO_CHECK(require(who, auth::Action::read, repository));
+  std::optional<catalog::BlobState> state;
+  bool stale = false;
+  {
+    HANSA_CO_TRY(auto view, co_await deps_.reader.fresh_or_stale());
+    HANSA_CO_TRY(state, view.snapshot.blob(repository, digest));
+    if (!state) co_return not_found_error(view, repository, no_blob(repository, digest));
+    stale = view.outage.has_value();
+  }
+  // A pushing client skips the upload after a 200. The data must therefore exist, and the blob needs a new grace period
+  // (H6). An anonymous client may be pushing too, because some clients send credentials only when challenged. A cluster
+  // skips the check for anonymous clients: it recovers lost data from a peer, and should not fetch it for every HEAD.
+  const bool may_push = who.may_push(repository);
+  if (!stale && (may_push || (!clustered() && who.identity().anonymous()))) {
+    HANSA_CO_TRY(const bool available, co_await deps_.opener.is_available(digest));
+    if (!available) {
+      deps_.log.warn("blob data missing; returning 404 so that the client uploads it again",
+                     {{"repository", repository.text()}, {"digest", digest.text()}});
+      co_return no_blob(repository, digest);
+    }
+  }
+  if (!stale && may_push) {
+    catalog::Planner plan = [repository, digest](const catalog::Planning& planning) {
+      return plan_renew_blob(planning, repository, digest);
+    };
+    auto renewed = co_await deps_.catalog.submit(std::move(plan));
+    if (!renewed && renewed.error().code == ErrorCode::not_found) co_return no_blob(repository, digest);
+    if (!renewed) co_return renewed.error();
+  }
+  co_return make_blob_head(digest, *state, stale);
+}
+
+Result<std::optional<BlobRedirect>> BlobService::choose_redirect(catalog::Snapshot& snapshot,
+                                                                 const oci::RepositoryName& repository,
+                                                                 const oci::Digest& digest, std::uint64_t size,
+                                                                 const BlobPull& pull) {
+  // A client with a ticket has already been redirected once.
+  if (!clustered() || !pull.may_redirect || !pull.ticket.empty()) return std::optional<BlobRedirect>();
+  const std::uint64_t bytes = std::min(pull.length, size - std::min(size, pull.offset));
+  HANSA_TRY(
+      auto url,
+      deps_.redirects->elsewhere(
+          snapshot,
+          {.digest = digest, .offset = pull.offset, .bytes = bytes, .secure = pull.secure, .client = pull.client}));
+  if (!url) return std::optional<BlobRedirect>();
+  return std::optional(BlobRedirect{.url = *std::move(url),
+                                    .ticket = make_ticket(secret_, repository, digest, deps_.catalog.wall_time())});
+}
+
+io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                                               BlobPull pull) {
+  if (pull.ticket.empty()) {
+    HANSA_CO_CHECK(require(who, auth::Action::read, repository));
+  } else {
+    HANSA_CO_CHECK(check_ticket(secret_, pull.ticket, repository, digest, deps_.catalog.wall_time()));
+  }
+  std::shared_ptr<const catalog::BlobState> state;
+  std::optional<BlobRedirect> redirect;
+  bool stale = false;
+  if (!clustered()) {
+    HANSA_CO_TRY(const auto barrier, co_await deps_.catalog.barrier());
+    state = lookups_.find(barrier, repository, digest);
+  }
+  if (!state) {
+    HANSA_CO_TRY(auto view, co_await deps_.reader.fresh_or_stale());
+    HANSA_CO_TRY(auto found, view.snapshot.blob(repository, digest));
+    if (!found) co_return not_found_error(view, repository, no_blob(repository, digest));
+    state = std::make_shared<const catalog::BlobState>(*std::move(found));
+    stale = view.outage.has_value();
+    // Without a quorum a redirect is useless, because the peer cannot pass a barrier either.
+    if (!stale) {
+      HANSA_CO_TRY(redirect, choose_redirect(view.snapshot, repository, digest, state->size, pull));
+    }
+    if (!clustered()) lookups_.put({}, view.snapshot.revision(), repository, digest, state);
+  }
+  if (redirect) co_return BlobContent{make_blob_head(digest, *state, false), nullptr, redirect};
+  auto opened = co_await deps_.opener.open_verified(digest, state->size, pull.offset, pull.length);
+  if (!opened && opened.error().code == ErrorCode::not_found) {
+    deps_.log.error("failed to serve a blob: its file is missing",
+                    {{"repository", repository.text()}, {"digest", digest.text()}});
+    if (mutant(Mutant::unavailable_blob_is_404)) co_return no_blob(repository, digest);
+    co_return make_error(
+        ErrorCode::unavailable, Subject::blob,
+        "the data of " + digest.text() + " is currently unavailable; push the blob again to restore it");
+  }
+  if (!opened) co_return opened.error();
+  BlobContent content{make_blob_head(digest, *state, stale), std::move(*opened), std::nullopt};
+  // The catalog's size may come from a manifest, which can declare any size. The stored file is authoritative.
+  content.head.size = content.reader->size();
+  if (clustered()) {
+    const std::uint64_t bytes = std::min(pull.length, content.head.size - std::min(content.head.size, pull.offset));
+    content.reader = attach_handle(std::move(content.reader), deps_.redirects->sending(bytes));
+  }
+  co_return content;
+}
+
+io::Task<Result<void>> BlobService::remove(auth::Access who, oci::RepositoryName repository, oci::Digest digest) {
+  HANSA_CO_CHECK(require(who, auth::Action::remove, repository));
+  catalog::Planner plan = [repository, digest](const catalog::Planning& planning) {
+    return plan_delete_blob(planning, repository, digest);
+  };
+  auto done = co_await deps_.deleter.submit(repository, std::move(plan));
+  if (done) co_return Result<void>{};
+  if (done.error().code != ErrorCode::not_found) co_return done.error();
+  co_return co_await deps_.reader.fresh_not_found_error(repository, no_blob(repository, digest));
+}
+
+io::Task<Result<bool>> BlobService::mount(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                                          std::optional<oci::RepositoryName> from) {
+  HANSA_CO_CHECK(require(who, auth::Action::create, repository));
+  std::vector<oci::RepositoryName> sources;
+  {
+    HANSA_CO_TRY(auto snapshot, co_await deps_.reader.fresh_snapshot());
+    if (from) {
+      HANSA_CO_TRY(const auto blob, snapshot.blob(*from, digest));
+      if (blob) sources.push_back(*from);
+    } else {
+      HANSA_CO_TRY(sources, snapshot.repositories_with_blob(digest, max_mount_candidates));
+    }
+  }
+  std::erase_if(sources, [&who](const auto& source) { return !who.may(auth::Action::read, source); });
+  // Returning early avoids asking the peers for a blob that does not exist.
+  if (sources.empty()) co_return false;
+  // If the data is lost, the client must upload it.
+  HANSA_CO_TRY(const bool available, co_await deps_.opener.is_available(digest));
+  if (!available) co_return false;
+  for (const auto& source : sources) {
+    catalog::Mount change{.repository = repository, .from = source, .digest = digest};
+    catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mount(planning, change); };
+    auto mounted = co_await deps_.catalog.submit(std::move(plan));
+    if (mounted) co_return true;
+    if (mounted.error().code != ErrorCode::not_found) co_return mounted.error();
+  }
+  co_return false;
+}
+
+io::Task<Result<void>> BlobService::adopt(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                                          std::string file) {
+  HANSA_CO_CHECK(require(who, auth::Action::create, repository));
+  const std::string id = "adopt-" + deps_.random.hex(16);
+  auto staged = co_await deps_.blobs.adopt_staged(id, std::move(file), digest.algorithm());
+  if (!staged) co_return std::move(staged).error();
+  const std::uint64_t size = (*staged)->size();
+  auto receipt = co_await deps_.blobs.finish(std::move(*staged), digest);
+  // This is needed after a success too, because rename() keeps both names if they are hard links to the same file.
+  auto discarded = co_await deps_.blobs.discard_staged(id);
+  if (!discarded) {
+    deps_.log.warn("failed to remove the temporary hard link of an imported blob",
+                   {{"error", discarded.error().message}});
+  }
+  if (!receipt) co_return std::move(receipt).error();
+  StoredBlob stored{.digest = digest, .size = size, .local_receipt = std::move(*receipt)};
+  co_return co_await deps_.committer.link(std::move(repository), std::move(stored));
+}
+
+}  // namespace hansa::registry

@@ -1,0 +1,40 @@
+#include "registry/manifest_loader.h"
+
+namespace hansa::registry {
+
+io::Task<Result<std::shared_ptr<const std::string>>> ManifestLoader::load(oci::Digest digest, std::uint64_t size,
+                                                                          std::string client) {
+  if (auto cached = cache_.find(digest)) co_return cached;
+  auto opened = co_await opener_.open_verified(digest, size, 0, size);
+  if (!opened && opened.error().code == ErrorCode::not_found) {
+    co_return make_error(ErrorCode::unavailable, Subject::manifest,
+                         "the data of the manifest " + digest.text() + " is currently unavailable");
+  }
+  if (!opened) co_return opened.error();
+  HANSA_CO_TRY(auto body, cache_.allocate(size, std::move(client)));
+  const Bytes out(reinterpret_cast<std::byte*>(body->data()), body->size());
+  std::size_t offset = 0;
+  while (offset < out.size()) {
+    HANSA_CO_TRY(const auto count, co_await (*opened)->read(offset, out.subspan(offset)));
+    if (count == 0) {
+      co_return make_error(ErrorCode::corrupt, Subject::manifest,
+                           "the stored manifest " + digest.text() + " is truncated");
+    }
+    offset += count;
+  }
+  cache_.insert(digest, body);
+  co_return std::shared_ptr<const std::string>(std::move(body));
+}
+
+io::Task<Result<oci::Manifest>> parse_manifest_body(std::string media_type, std::shared_ptr<const std::string> body) {
+  auto parse = [&media_type, &body] { return oci::parse_manifest(media_type, as_bytes(*body)); };
+  co_return co_await offload_if_large(body->size(), std::move(parse));
+}
+
+catalog::Weight planning_weight(const oci::Manifest& manifest) {
+  constexpr std::size_t max_light_references = 200;
+  const std::size_t references = manifest.blobs.size() + manifest.foreign.size() + manifest.children.size();
+  return references > max_light_references ? catalog::Weight::heavy : catalog::Weight::light;
+}
+
+}  // namespace hansa::registry

@@ -1,0 +1,168 @@
+#include "registry/manifest_service.h"
+
+#include <algorithm>
+
+#include "registry/permissions.h"
+
+namespace hansa::registry {
+namespace {
+
+ManifestHead make_manifest_head(const catalog::ManifestState& state, bool stale) {
+  return {.digest = state.digest, .media_type = state.media_type, .size = state.size, .stale = stale};
+}
+
+std::shared_ptr<const catalog::ManifestState> share_state(catalog::ManifestState state) {
+  return std::make_shared<const catalog::ManifestState>(std::move(state));
+}
+
+// Returns the tags of a push in request order, without duplicates.
+std::vector<oci::Tag> distinct_tags(const ManifestPush& push) {
+  std::vector<oci::Tag> tags;
+  if (const auto* tag = std::get_if<oci::Tag>(&push.reference)) tags.push_back(*tag);
+  for (const auto& tag : push.tags) {
+    if (std::ranges::find(tags, tag) == tags.end()) tags.push_back(tag);
+  }
+  return tags;
+}
+
+// Computes the digest of `body`. For a push by digest, fails if the two digests differ.
+Result<oci::Digest> verified_digest(const ManifestPush& push, const std::string& body) {
+  const auto* expected = std::get_if<oci::Digest>(&push.reference);
+  const auto algorithm = expected != nullptr ? expected->algorithm() : oci::Algorithm::sha256;
+  const auto actual = oci::Digest::compute(algorithm, as_bytes(body));
+  if (expected != nullptr && *expected != actual) {
+    return make_error(ErrorCode::invalid, Subject::digest,
+                      "the manifest has the digest " + actual.text() + ", not " + expected->text());
+  }
+  return actual;
+}
+
+// A new tag requires the create permission, and moving a tag requires update. The planner runs these checks, so that
+// they see the same snapshot as the commit.
+void set_permission_checks(catalog::ManifestPut& put, const auth::Access& who) {
+  put.may_put_tag = [who, name = put.repository](const oci::Tag&, const oci::Digest* current) {
+    return require(who, current == nullptr ? auth::Action::create : auth::Action::update, name);
+  };
+  if (!put.tags.empty()) return;
+  put.may_put_manifest = [who, name = put.repository](bool exists) {
+    return exists ? require_push(who, name) : require(who, auth::Action::create, name);
+  };
+}
+
+}  // namespace
+
+io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Access who, oci::RepositoryName repository,
+                                                                       oci::Reference reference) {
+  HANSA_CO_CHECK(require(who, auth::Action::read, repository));
+  const auto barrier = co_await deps_.catalog.barrier();
+  if (barrier) {
+    if (auto cached = lookups_.find(*barrier, repository, reference))
+      co_return FoundManifest{.state = std::move(cached)};
+  }
+  auto fresh = barrier ? deps_.catalog.snapshot() : Result<catalog::Snapshot>(barrier.error());
+  if (!fresh && deps_.reader.is_outage(fresh.error())) {
+    HANSA_CO_TRY(auto from_peer, co_await deps_.peer_lookup->find(repository, reference));
+    if (from_peer) co_return FoundManifest{.state = share_state(*std::move(from_peer)), .renewable = false};
+    HANSA_CO_TRY(auto view, deps_.reader.stale_view(std::move(fresh).error()));
+    HANSA_CO_TRY(auto state, resolve_manifest(view.snapshot, repository, reference));
+    if (!state) co_return not_found_error(view, repository, no_manifest(repository, reference));
+    co_return FoundManifest{.state = share_state(*std::move(state)), .renewable = false, .stale = true};
+  }
+  if (!fresh) co_return std::move(fresh).error();
+  HANSA_CO_TRY(auto state, resolve_manifest(*fresh, repository, reference));
+  if (!state) co_return not_found_error(*fresh, repository, no_manifest(repository, reference));
+  FoundManifest found{.state = share_state(*std::move(state))};
+  lookups_.put(*barrier, fresh->revision(), repository, reference, found.state);
+  co_return found;
+}
+
+io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::RepositoryName repository,
+                                                     oci::Reference reference) {
+  HANSA_CO_TRY(const auto found, co_await find(who, repository, reference));
+  // A tag protects its manifest, and the manifest gets a new grace period when the tag is removed.
+  const bool tagged = std::holds_alternative<oci::Tag>(reference);
+  if (found.renewable && !tagged && who.may_push(repository)) {
+    // The client may reference the manifest in its next push, so it must not be collected until then (H6).
+    catalog::Planner plan = [repository, digest = found.state->digest](const catalog::Planning& planning) {
+      return plan_renew_manifest(planning, repository, digest);
+    };
+    auto renewed = co_await deps_.catalog.submit(std::move(plan));
+    if (!renewed && renewed.error().code == ErrorCode::not_found) co_return no_manifest(repository, reference);
+    if (!renewed) co_return renewed.error();
+  }
+  co_return make_manifest_head(*found.state, found.stale);
+}
+
+io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::RepositoryName repository,
+                                                       oci::Reference reference) {
+  std::string client = quota_key(who.identity().user, who.client());
+  HANSA_CO_TRY(const auto found, co_await find(std::move(who), repository, reference));
+  HANSA_CO_TRY(auto body, co_await deps_.loader.load(found.state->digest, found.state->size, std::move(client)));
+  if (deps_.pulls != nullptr) {
+    deps_.pulls->count_pull(repository, found.state->digest, std::get_if<oci::Tag>(&reference));
+  }
+  co_return ManifestContent{.head = make_manifest_head(*found.state, found.stale), .body = std::move(body)};
+}
+
+io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::RepositoryName repository,
+                                                      ManifestPush push) {
+  HANSA_CO_CHECK(require_push(who, repository));
+  auto tags = distinct_tags(push);
+  if (tags.size() > max_tags_per_push) {
+    co_return make_error(ErrorCode::too_many, Subject::tag,
+                         "a push may set at most " + std::to_string(max_tags_per_push) + " tags");
+  }
+  auto body = std::make_shared<const std::string>(std::move(push.body));
+  const std::uint64_t size = body->size();
+  oci::Digest digest;
+  auto parse = [&push, &body, &digest]() -> Result<oci::Manifest> {
+    HANSA_TRY(auto parsed, oci::parse_manifest(push.media_type, as_bytes(*body)));
+    HANSA_TRY(digest, verified_digest(push, *body));
+    return parsed;
+  };
+  HANSA_CO_TRY(auto parsed, co_await offload_if_large(size, std::move(parse)));
+  auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
+  HANSA_CO_TRY(auto receipt, co_await deps_.blobs.put(digest, *body));
+
+  catalog::ManifestPut change{.repository = repository,
+                              .digest = digest,
+                              .manifest = manifest,
+                              .tags = tags,
+                              .receipts = {},
+                              .user = who.identity().user,
+                              .if_match = push.if_match,
+                              .if_none_match = push.if_none_match,
+                              .may_put_tag = nullptr,
+                              .may_put_manifest = nullptr};
+  set_permission_checks(change, who);
+  Committer::PlannerFactory make_planner =
+      [change = std::move(change)](const std::vector<catalog::ReplicaReceipt>& receipts) -> catalog::Planner {
+    auto with_receipts = change;
+    with_receipts.receipts = receipts;
+    return [with_receipts = std::move(with_receipts)](const catalog::Planning& planning) {
+      return plan_put_manifest(planning, with_receipts);
+    };
+  };
+  StoredBlob stored{.digest = digest, .size = size, .local_receipt = std::move(receipt)};
+  HANSA_CO_CHECK(
+      co_await deps_.committer.commit(std::move(stored), std::move(make_planner), planning_weight(*manifest)));
+  deps_.loader.cache(digest, std::move(body));
+  ManifestPushed pushed{.digest = digest, .subject = std::nullopt, .tags = std::move(tags)};
+  if (manifest->subject) pushed.subject = manifest->subject->digest;
+  co_return pushed;
+}
+
+io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::RepositoryName repository,
+                                               oci::Reference reference) {
+  HANSA_CO_CHECK(require(who, auth::Action::remove, repository));
+  catalog::Planner plan = [repository, reference](const catalog::Planning& planning) {
+    if (const auto* tag = std::get_if<oci::Tag>(&reference)) return plan_delete_tag(planning, repository, *tag);
+    return plan_delete_manifest(planning, repository, std::get<oci::Digest>(reference));
+  };
+  auto done = co_await deps_.deleter.submit(repository, std::move(plan));
+  if (done) co_return Result<void>{};
+  if (done.error().code != ErrorCode::not_found) co_return done.error();
+  co_return co_await deps_.reader.fresh_not_found_error(repository, no_manifest(repository, reference));
+}
+
+}  // namespace hansa::registry

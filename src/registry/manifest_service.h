@@ -1,0 +1,49 @@
+// ManifestService serves the requests for manifests and tags. The methods implement Registry::head_manifest(),
+// get_manifest(), put_manifest() and delete_manifest(), which are documented in registry.h.
+//
+// Thread safety: all methods may be called concurrently. The dependencies must outlive the service.
+#pragma once
+
+#include "catalog/pull_counter.h"
+#include "registry/committer.h"
+#include "registry/consistent_reader.h"
+#include "registry/deleter.h"
+#include "registry/lookup_cache.h"
+#include "registry/manifest_loader.h"
+#include "registry/peer_manifest_lookup.h"
+
+namespace hansa::registry {
+
+class ManifestService {
+ public:
+  struct Dependencies {
+    catalog::Catalog& catalog;
+    blob::BlobStore& blobs;
+    ConsistentReader& reader;
+    ManifestLoader& loader;
+    Committer& committer;
+    Deleter& deleter;
+    PeerManifestLookup* peer_lookup;  // Null on a single node.
+    catalog::PullCounter* pulls;      // Null if pulls are not counted.
+  };
+  explicit ManifestService(Dependencies deps) : deps_(deps), lookups_(deps.catalog.changes()) {}
+
+  io::Task<Result<ManifestHead>> head(auth::Access who, oci::RepositoryName repository, oci::Reference reference);
+  io::Task<Result<ManifestContent>> get(auth::Access who, oci::RepositoryName repository, oci::Reference reference);
+  io::Task<Result<ManifestPushed>> put(auth::Access who, oci::RepositoryName repository, ManifestPush push);
+  io::Task<Result<void>> remove(auth::Access who, oci::RepositoryName repository, oci::Reference reference);
+
+ private:
+  struct FoundManifest {
+    std::shared_ptr<const catalog::ManifestState> state;  // Never null.
+    bool renewable = true;  // This node passed a barrier itself, so it can also commit a renewal.
+    bool stale = false;
+  };
+  // Checks the read permission and resolves the reference. During an outage it asks the peers, then the stale view.
+  io::Task<Result<FoundManifest>> find(auth::Access who, oci::RepositoryName repository, oci::Reference reference);
+
+  const Dependencies deps_;
+  LookupCache<oci::Reference, catalog::ManifestState> lookups_;
+};
+
+}  // namespace hansa::registry

@@ -1,0 +1,91 @@
+#include "registry/peer_manifest_lookup.h"
+
+#include <nlohmann/json.hpp>
+
+#include "cluster/json_fields.h"
+#include "io/scope.h"
+#include "io/wait.h"
+
+namespace hansa::registry {
+namespace {
+
+constexpr io::Duration peer_lookup_timeout = std::chrono::seconds(1);
+constexpr io::Duration peer_lookup_backoff = std::chrono::seconds(2);
+
+// The first definite answer from any peer.
+struct FirstAnswer {
+  std::optional<catalog::ManifestState> found;
+  std::optional<Error> not_found;
+  bool arrived() const { return found || not_found; }
+};
+
+std::optional<catalog::ManifestState> decode_manifest_state(const std::string& text) {
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  if (!json.is_object()) return std::nullopt;
+  auto media_type = cluster::text_in(json, "mediaType");
+  const auto size = cluster::number_in(json, "size");
+  const auto digest = oci::Digest::parse(cluster::text_in(json, "digest").value_or(""));
+  if (!digest || !media_type || !size) return std::nullopt;
+  catalog::ManifestState state;
+  state.digest = *digest;
+  state.media_type = *std::move(media_type);
+  state.size = *size;
+  return state;
+}
+
+io::Task<void> ask_peer_for_manifest(io::PeerNetwork* peers, io::NodeId peer, std::string arguments, FirstAnswer* first,
+                                     io::TaskScope* scope) {
+  io::PeerRequest request{.verb = "manifest.find", .arguments = std::move(arguments), .body = nullptr};
+  auto answer = co_await io::with_deadline(peer_lookup_timeout, peers->call(std::move(peer), std::move(request)));
+  if (first->arrived()) co_return;
+  if (answer) {
+    first->found = decode_manifest_state(answer->result);
+  } else if (answer.error().code == ErrorCode::not_found) {
+    first->not_found = std::move(answer).error();
+  }
+  if (first->arrived()) scope->cancel();
+}
+
+}  // namespace
+
+io::Task<Result<std::optional<catalog::ManifestState>>> PeerManifestLookup::find(oci::RepositoryName repository,
+                                                                                 oci::Reference reference) {
+  const auto now = [this] { return catalog_.boot_time().since_boot.count(); };
+  // If no peer could answer a moment ago, asking again would only slow down every read.
+  if (now() - last_failure_.load() < peer_lookup_backoff.count()) co_return std::optional<catalog::ManifestState>{};
+  const std::string arguments =
+      nlohmann::json{{"repository", repository.text()}, {"reference", oci::to_string(reference)}}.dump();
+  io::TaskContext& context = co_await io::current_context();
+  io::TaskScope scope(context.executor());
+  FirstAnswer first;
+  for (const auto& member : members_.members()) {
+    if (member.id == members_.self()) continue;
+    scope.spawn("ask a peer for a manifest", ask_peer_for_manifest(&peers_, member.id, arguments, &first, &scope));
+  }
+  co_await scope.join();
+  if (first.not_found) co_return *std::move(first.not_found);
+  if (!first.found) last_failure_ = now();
+  co_return std::move(first.found);
+}
+
+io::Task<Result<io::PeerResponse>> PeerManifestLookup::on_find(io::PeerRequest request) {
+  const auto json = nlohmann::json::parse(request.arguments, nullptr, false);
+  if (!json.is_object() || !json.contains("repository") || !json["repository"].is_string() ||
+      !json.contains("reference") || !json["reference"].is_string()) {
+    co_return make_error(ErrorCode::invalid, Subject::request, "malformed manifest.find request");
+  }
+  HANSA_CO_TRY(const auto repository, oci::RepositoryName::parse(json["repository"].get<std::string>()));
+  HANSA_CO_TRY(const auto reference, oci::parse_reference(json["reference"].get<std::string>()));
+  HANSA_CO_TRY(auto snapshot, co_await reader_.fresh_snapshot());
+  HANSA_CO_TRY(const auto state, resolve_manifest(snapshot, repository, reference));
+  if (!state) co_return not_found_error(snapshot, repository, no_manifest(repository, reference));
+  const nlohmann::json found = {
+      {"digest", state->digest.text()}, {"mediaType", state->media_type}, {"size", state->size}};
+  co_return io::PeerResponse{.result = found.dump(), .body = nullptr};
+}
+
+void PeerManifestLookup::serve(cluster::PeerDispatch& dispatch) {
+  dispatch.on("manifest.find", [this](io::NodeId, io::PeerRequest request) { return on_find(std::move(request)); });
+}
+
+}  // namespace hansa::registry

@@ -1,0 +1,32 @@
+#include "registry/permissions.h"
+
+namespace hansa::registry {
+namespace {
+
+Error permission_error(const auth::Access& who, std::string_view action, const oci::RepositoryName& repository) {
+  const std::string what = "\"" + std::string(action) + "\" in the repository " + repository.text();
+  if (who.identity().anonymous()) {
+    return make_error(ErrorCode::unauthenticated, Subject::repository, "log in: " + what + " requires authentication");
+  }
+  return make_error(ErrorCode::denied, Subject::repository,
+                    "the user \"" + who.identity().user + "\" lacks the permission " + what);
+}
+
+}  // namespace
+
+Result<void> require(const auth::Access& who, auth::Action action, const oci::RepositoryName& repository) {
+  if (who.may(action, repository)) return {};
+  return permission_error(who, auth::to_string(action), repository);
+}
+
+Result<void> require_push(const auth::Access& who, const oci::RepositoryName& repository) {
+  if (who.may_push(repository)) return {};
+  return permission_error(who, auth::to_string(auth::Action::create), repository);
+}
+
+std::string quota_key(std::string_view user, std::string_view address) {
+  if (!user.empty()) return "user " + std::string(user);
+  return address.empty() ? std::string() : "client " + std::string(address);
+}
+
+}  // namespace hansa::registry

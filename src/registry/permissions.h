@@ -1,0 +1,22 @@
+// Permission checks and client identification, shared by the registry's services.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "registry/registry.h"
+
+namespace hansa::registry {
+
+// Succeeds if the caller may perform `action` in the repository. Otherwise fails with ErrorCode::unauthenticated for an
+// anonymous caller and with ErrorCode::denied for a user.
+Result<void> require(const auth::Access& who, auth::Action action, const oci::RepositoryName& repository);
+
+// Succeeds if the caller may push to the repository. Fails like require().
+Result<void> require_push(const auth::Access& who, const oci::RepositoryName& repository);
+
+// Returns the key under which per-client quotas count a request: "user NAME", or "client ADDRESS" for an anonymous
+// request. Returns an empty string if both are unknown.
+std::string quota_key(std::string_view user, std::string_view address);
+
+}  // namespace hansa::registry

@@ -1,0 +1,279 @@
+#include "registry/upload/upload_router.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "cluster/json_fields.h"
+#include "io/stall_timeout.h"
+#include "registry/permissions.h"
+#include "registry/upload/borrowed_source.h"
+#include "registry/upload/rewind_source.h"
+
+namespace hansa::registry {
+namespace {
+
+// The number of nodes to which one request may be forwarded in turn.
+constexpr int max_forwards = 3;
+// Applies to a forwarded request without a body.
+constexpr io::Duration forward_timeout = std::chrono::seconds(5);
+// Applies while the owner accepts no bytes of the body.
+constexpr io::Duration forward_stall_timeout = std::chrono::seconds(10);
+// Applies after the last byte, while the owner syncs, replicates and commits.
+constexpr io::Duration forward_commit_timeout = std::chrono::minutes(2);
+
+struct ForwardResult {
+  Result<UploadStatus> response;
+  bool reachable = true;
+  bool unavailable = false;  // The peer did not receive the request, or replied that it cannot serve it now.
+  std::optional<io::NodeId> actual_owner = std::nullopt;  // Set if the peer replied that another node is the owner.
+  bool body_consumed = false;                             // At least one byte of the body was read.
+};
+
+struct BodyProgress {
+  bool consumed = false;
+  std::optional<Error> client_error = std::nullopt;
+};
+
+// Translates the error of a forwarded request for the client. Failures between nodes, including authentication
+// failures, are not the client's fault and become ErrorCode::unavailable.
+Error to_client_error(Error error, const io::NodeId& owner) {
+  switch (error.code) {
+    case ErrorCode::unavailable:
+    case ErrorCode::timeout:
+    case ErrorCode::disconnected:
+    case ErrorCode::unauthenticated:
+    case ErrorCode::denied:
+    case ErrorCode::unsupported:
+    case ErrorCode::internal:
+      return make_error(ErrorCode::unavailable, Subject::upload,
+                        "the node " + owner.value() + ", which owns this upload, cannot serve it now; " +
+                            "try again later: " + error.message);
+    default: return error;
+  }
+}
+
+std::string text_or_empty(const nlohmann::json& json, const char* name) {
+  return cluster::text_in(json, name).value_or("");
+}
+
+bool is_unreachable(ErrorCode code) {
+  return code == ErrorCode::unavailable || code == ErrorCode::timeout || code == ErrorCode::disconnected ||
+         code == ErrorCode::ambiguous;
+}
+
+io::PeerResponse received_response(std::uint64_t received) {
+  return {.result = nlohmann::json{{"received", received}}.dump(), .body = nullptr};
+}
+
+io::PeerRequest encode_upload_request(const UploadRequest& request) {
+  nlohmann::json arguments = {
+      {"user", request.user}, {"repository", request.repository.text()}, {"session", request.session}};
+  if (request.range) {
+    arguments["first"] = request.range->first;
+    arguments["last"] = request.range->last;
+  }
+  if (request.digest) arguments["digest"] = request.digest->text();
+  return {.verb = std::string(wire_name(request.verb)), .arguments = arguments.dump(), .body = nullptr};
+}
+
+Result<UploadRequest> decode_upload_request(UploadVerb verb, const std::string& arguments) {
+  const auto json = nlohmann::json::parse(arguments, nullptr, false);
+  if (!json.is_object()) return make_error(ErrorCode::invalid, Subject::request, "malformed forwarded upload request");
+  HANSA_TRY(auto repository, oci::RepositoryName::parse(text_or_empty(json, "repository")));
+  UploadRequest request{.verb = verb,
+                        .repository = std::move(repository),
+                        .user = text_or_empty(json, "user"),
+                        .session = text_or_empty(json, "session")};
+  if (const auto first = cluster::number_in(json, "first")) {
+    request.range = ChunkRange{.first = *first, .last = cluster::number_in(json, "last").value_or(*first)};
+  }
+  if (verb == UploadVerb::finish) {
+    HANSA_TRY(request.digest, oci::Digest::parse(text_or_empty(json, "digest")));
+  }
+  return request;
+}
+
+io::Task<Result<io::PeerResponse>> call_owner(io::PeerNetwork& peers, io::NodeId owner, io::PeerRequest request,
+                                              io::ByteSource* body, BodyProgress* body_progress) {
+  if (body == nullptr) {
+    co_return co_await io::with_deadline(forward_timeout, peers.call(std::move(owner), std::move(request)));
+  }
+  auto source = std::make_shared<BorrowedSource>(*body);
+  request.body = source;
+  // Waiting for a slow client counts as progress, because it is not the owner's fault.
+  io::ProgressCounter progress = [source, client_waits = std::uint64_t{0}]() mutable {
+    if (source->reading()) ++client_waits;
+    return source->bytes_read() + client_waits;
+  };
+  io::StallLimit timeout = [source] { return source->ended() ? forward_commit_timeout : forward_stall_timeout; };
+  auto response = co_await io::with_stall_timeout(std::move(timeout), std::move(progress),
+                                                  peers.call(std::move(owner), std::move(request)));
+  co_await source->detach();
+  *body_progress = {.consumed = source->bytes_read() > 0, .client_error = source->error()};
+  co_return response;
+}
+
+io::Task<ForwardResult> forward_request(io::PeerNetwork& peers, io::NodeId owner, const UploadRequest& request,
+                                        io::ByteSource* body) {
+  BodyProgress progress;
+  const auto response = co_await call_owner(peers, owner, encode_upload_request(request), body, &progress);
+  const auto unavailable = [&owner](const std::string& message) {
+    return to_client_error(make_error(ErrorCode::unavailable, Subject::upload, message), owner);
+  };
+  // If the client's own body failed, that error is more useful than the peer's.
+  if (!response && progress.client_error) co_return ForwardResult{.response = *progress.client_error};
+  if (!response) {
+    co_return ForwardResult{.response = to_client_error(response.error(), owner),
+                            .reachable = !is_unreachable(response.error().code),
+                            .unavailable = response.error().code == ErrorCode::unavailable,
+                            .body_consumed = progress.consumed};
+  }
+  const auto json = nlohmann::json::parse(response->result, nullptr, false);
+  const auto received = json.is_object() ? cluster::number_in(json, "received") : std::nullopt;
+  if (received) {
+    co_return ForwardResult{.response = UploadStatus{.session = request.session, .received = *received},
+                            .body_consumed = progress.consumed};
+  }
+  std::string actual_owner = json.is_object() ? text_or_empty(json, "elsewhere") : std::string();
+  if (actual_owner.empty()) co_return ForwardResult{.response = unavailable("its response is malformed")};
+  co_return ForwardResult{.response = unavailable("the upload has moved to " + actual_owner),
+                          .actual_owner = io::NodeId(std::move(actual_owner)),
+                          .body_consumed = progress.consumed};
+}
+
+}  // namespace
+
+io::Task<Result<UploadStatus>> UploadRouter::status(auth::Access who, oci::RepositoryName repository,
+                                                    std::string session) {
+  UploadRequest request{
+      .verb = UploadVerb::status, .repository = std::move(repository), .user = {}, .session = std::move(session)};
+  return route(std::move(who), std::move(request), nullptr);
+}
+
+io::Task<Result<UploadStatus>> UploadRouter::append(auth::Access who, oci::RepositoryName repository,
+                                                    std::string session, std::optional<ChunkRange> range,
+                                                    io::ByteSource& body) {
+  UploadRequest request{.verb = UploadVerb::append,
+                        .repository = std::move(repository),
+                        .user = {},
+                        .session = std::move(session),
+                        .range = range};
+  return route(std::move(who), std::move(request), &body);
+}
+
+io::Task<Result<void>> UploadRouter::finish(auth::Access who, oci::RepositoryName repository, std::string session,
+                                            std::optional<ChunkRange> range, io::ByteSource& body, oci::Digest digest) {
+  UploadRequest request{.verb = UploadVerb::finish,
+                        .repository = std::move(repository),
+                        .user = {},
+                        .session = std::move(session),
+                        .range = range,
+                        .digest = std::move(digest)};
+  HANSA_CO_CHECK(co_await route(std::move(who), std::move(request), &body));
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> UploadRouter::cancel(auth::Access who, oci::RepositoryName repository, std::string session) {
+  UploadRequest request{
+      .verb = UploadVerb::cancel, .repository = std::move(repository), .user = {}, .session = std::move(session)};
+  HANSA_CO_CHECK(co_await route(std::move(who), std::move(request), nullptr));
+  co_return Result<void>{};
+}
+
+io::Task<Result<UploadStatus>> UploadRouter::route(auth::Access who, UploadRequest request, io::ByteSource* body) {
+  HANSA_CO_CHECK(require(who, auth::Action::create, request.repository));
+  request.user = who.identity().user;
+  if (cluster_ && !sessions_.find(request.session)) {
+    if (auto opened_by = sessions_.ids().opened_by(request.repository, request.user, request.session)) {
+      co_return co_await route_to_owner(std::move(request), body, io::NodeId(*std::move(opened_by)));
+    }
+  }
+  io::MemorySource empty{ConstBytes{}};
+  co_return co_await local_.execute(std::move(request), body == nullptr ? empty : *body);
+}
+
+bool UploadRouter::is_responsive(const io::NodeId& node) const {
+  const auto members = cluster_->members.members();
+  return std::ranges::find(members, node, &cluster::MemberState::id) != members.end() &&
+         cluster_->heartbeats.fresh(node);
+}
+
+io::Task<Result<std::optional<io::NodeId>>> UploadRouter::find_owner(const UploadRequest& request,
+                                                                     io::NodeId opened_by) {
+  SessionSearch::Query query{
+      .repository = request.repository, .user = request.user, .id = request.session, .opened_by = std::move(opened_by)};
+  auto owner = co_await cluster_->search.find(std::move(query));
+  if (owner) co_return std::optional(*std::move(owner));
+  if (owner.error().code == ErrorCode::not_found) {
+    HANSA_CO_TRY(const bool committed, co_await local_.is_already_committed(request));
+    if (committed) co_return std::optional<io::NodeId>();
+  }
+  co_return std::move(owner).error();
+}
+
+// Tries the last known owner, or else the node that opened the session. Searches only if that node is unresponsive.
+io::Task<Result<UploadStatus>> UploadRouter::route_to_owner(UploadRequest request, io::ByteSource* body,
+                                                            io::NodeId opened_by) {
+  const io::NodeId& self = cluster_->members.self();
+  SessionSearch& search = cluster_->search;
+  auto owner = std::optional(search.hint(request.session).value_or(opened_by));
+  if (!is_responsive(*owner)) owner.reset();
+  io::MemorySource empty{ConstBytes{}};
+  RewindSource rewindable(body == nullptr ? empty : *body);
+  for (int forwards = 0; forwards < max_forwards;) {
+    if (!owner || (*owner == self && !sessions_.find(request.session))) {
+      HANSA_CO_TRY(owner, co_await find_owner(request, opened_by));
+      if (!owner) co_return UploadStatus{.session = std::move(request.session), .received = 0};
+    }
+    if (*owner == self) co_return co_await local_.execute(std::move(request), rewindable);
+    if (*owner == opened_by) {
+      search.clear_hint(request.session);
+    } else {
+      search.set_hint(request.session, *owner);
+    }
+    ++forwards;
+    auto result = co_await forward_request(cluster_->peers, *owner, request, body == nullptr ? nullptr : &rewindable);
+    if (result.reachable && !result.actual_owner) co_return std::move(result.response);
+    search.set_hint(request.session, result.actual_owner.value_or(io::NodeId()));
+    const bool stopping = result.unavailable && cluster_->heartbeats.leaving(*owner) && forwards < max_forwards;
+    // Resending a body without a range is safe only if the peer is known not to have appended any of it.
+    const bool may_resend = result.actual_owner || stopping || request.range;
+    if (result.body_consumed && (!may_resend || !rewindable.rewind())) co_return std::move(result.response);
+    // If the owner still answers heartbeats and is not shutting down, the failure is transient and it stays the owner.
+    if (!result.actual_owner && is_responsive(*owner) && !stopping) co_return std::move(result.response);
+    owner = std::move(result.actual_owner);
+  }
+  co_return make_error(ErrorCode::unavailable, Subject::upload,
+                       "the nodes do not yet agree on which of them owns this upload; try again later");
+}
+
+io::Task<Result<io::PeerResponse>> UploadRouter::on_forwarded(UploadVerb verb, io::PeerRequest peer_request) {
+  HANSA_CO_TRY(auto request, decode_upload_request(verb, peer_request.arguments));
+  if (!peer_request.body) peer_request.body = std::make_shared<io::MemorySource>(ConstBytes{});
+  auto opened_by = sessions_.ids().opened_by(request.repository, request.user, request.session);
+  if (opened_by && !sessions_.find(request.session)) {
+    // A forwarded request is never forwarded again. This node only reports the owner to the sender.
+    HANSA_CO_TRY(const auto owner, co_await find_owner(request, io::NodeId(*std::move(opened_by))));
+    if (!owner) co_return received_response(0);
+    if (*owner != cluster_->members.self()) {
+      co_return io::PeerResponse{.result = nlohmann::json{{"elsewhere", owner->value()}}.dump(), .body = nullptr};
+    }
+  }
+  HANSA_CO_TRY(const auto result, co_await local_.execute(std::move(request), *peer_request.body));
+  co_return received_response(result.received);
+}
+
+void UploadRouter::serve(cluster::PeerDispatch& dispatch) {
+  // Each handler is bound to its verb, and the dispatcher rejects verbs without a handler.
+  for (const UploadVerb verb : all_upload_verbs) {
+    dispatch.on(std::string(wire_name(verb)),
+                [this, verb](io::NodeId, io::PeerRequest request) { return on_forwarded(verb, std::move(request)); });
+  }
+  dispatch.on("upload.find",
+              [this](io::NodeId, io::PeerRequest request) { return cluster_->search.on_find(std::move(request)); });
+  cluster_->relays.set_conflict_check([this](io::NodeId from, std::string id, std::uint64_t term) {
+    return sessions_.yield_to(std::move(from), std::move(id), term);
+  });
+}
+
+}  // namespace hansa::registry

@@ -1,0 +1,55 @@
+// UploadRouter delivers each request for an existing upload session to the node that owns the session.
+//
+// The node that receives a request from the client checks the permissions. If it does not own the session, it forwards
+// the request with the user's name, and the owner trusts that name. If the last known owner does not respond,
+// SessionSearch chooses a new one. See docs/design/replication.md.
+//
+// Thread safety: all methods may be called concurrently. The dependencies must outlive the router.
+#pragma once
+
+#include <optional>
+
+#include "cluster/peer_dispatch.h"
+#include "registry/upload/upload_service.h"
+
+namespace hansa::registry {
+
+class UploadRouter {
+ public:
+  struct Cluster {
+    io::PeerNetwork& peers;
+    const cluster::Membership& members;
+    const cluster::HeartbeatMonitor& heartbeats;
+    cluster::Relays& relays;
+    SessionSearch& search;
+  };
+  // Without `cluster`, all requests go to `local`.
+  UploadRouter(UploadService& local, UploadSessions& sessions, std::optional<Cluster> cluster)
+      : local_(local), sessions_(sessions), cluster_(cluster) {}
+
+  // These methods implement Registry::upload_status(), append_upload(), finish_upload() and cancel_upload().
+  io::Task<Result<UploadStatus>> status(auth::Access who, oci::RepositoryName repository, std::string session);
+  io::Task<Result<UploadStatus>> append(auth::Access who, oci::RepositoryName repository, std::string session,
+                                        std::optional<ChunkRange> range, io::ByteSource& body);
+  io::Task<Result<void>> finish(auth::Access who, oci::RepositoryName repository, std::string session,
+                                std::optional<ChunkRange> range, io::ByteSource& body, oci::Digest digest);
+  io::Task<Result<void>> cancel(auth::Access who, oci::RepositoryName repository, std::string session);
+
+  // Registers the handlers of the peer verbs upload.* and of takeovers that a relay reports. Requires a cluster.
+  void serve(cluster::PeerDispatch& dispatch);
+
+ private:
+  // Checks the permissions, sets `request.user` and executes the request on the owner. `body` may be null.
+  io::Task<Result<UploadStatus>> route(auth::Access who, UploadRequest request, io::ByteSource* body);
+  io::Task<Result<UploadStatus>> route_to_owner(UploadRequest request, io::ByteSource* body, io::NodeId opened_by);
+  // Searches for the session's owner. Returns nullopt if there is none because the upload is already committed.
+  io::Task<Result<std::optional<io::NodeId>>> find_owner(const UploadRequest& request, io::NodeId opened_by);
+  io::Task<Result<io::PeerResponse>> on_forwarded(UploadVerb verb, io::PeerRequest peer_request);
+  bool is_responsive(const io::NodeId& node) const;
+
+  UploadService& local_;
+  UploadSessions& sessions_;
+  const std::optional<Cluster> cluster_;
+};
+
+}  // namespace hansa::registry

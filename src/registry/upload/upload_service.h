@@ -1,0 +1,55 @@
+// UploadService opens upload sessions and executes the requests for sessions that this node owns. UploadRouter decides
+// which node that is. The behaviour that clients see is documented in registry.h.
+//
+// Thread safety: all methods may be called concurrently. The dependencies must outlive the service.
+#pragma once
+
+#include "registry/blob_opener.h"
+#include "registry/upload/session_search.h"
+#include "registry/upload/sessions.h"
+#include "registry/upload/upload_request.h"
+
+namespace hansa::registry {
+
+class UploadService {
+ public:
+  struct Dependencies {
+    catalog::Catalog& catalog;
+    UploadSessions& sessions;
+    BlobOpener& opener;
+    SessionSearch* search;          // Null on a single node.
+    cluster::QuorumWriter* writer;  // Null on a single node.
+    Logger& log;
+  };
+  explicit UploadService(Dependencies deps) : deps_(deps) {}
+
+  // Implements Registry::begin_upload().
+  io::Task<Result<UploadStatus>> begin(auth::Access who, oci::RepositoryName repository, oci::Algorithm algorithm);
+
+  // Implements Registry::push_blob().
+  io::Task<Result<void>> push(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                              io::ByteSource& body);
+
+  // Executes a request on a local session. For `finish` and `cancel`, the result reports 0 bytes received.
+  io::Task<Result<UploadStatus>> execute(UploadRequest request, io::ByteSource& body);
+
+  // Returns true if `request` is a `finish` whose blob is already in the repository, as after a repeated PUT (H12), and
+  // renews the blob's grace period. Fails with ErrorCode::unavailable if the blob is linked but its data is missing.
+  io::Task<Result<bool>> is_already_committed(const UploadRequest& request);
+
+ private:
+  io::Task<Result<UploadSessions::Handle>> open_session(auth::Access who, oci::RepositoryName repository,
+                                                        oci::Algorithm algorithm);
+  io::Task<Result<UploadStatus>> status(const UploadRequest& request);
+  io::Task<Result<UploadStatus>> append(const UploadRequest& request, io::ByteSource& body);
+  io::Task<Result<void>> finish(const UploadRequest& request, io::ByteSource& body);
+  io::Task<Result<void>> cancel(const UploadRequest& request);
+  // Abandons the session and fails if another node has taken it over.
+  io::Task<Result<void>> check_still_owner(UploadSession& session, const UploadRequest& request);
+  // Decides on the response, and on whether to keep the session, after the staged bytes could not be stored.
+  io::Task<Result<void>> handle_store_failure(UploadSession& session, const UploadRequest& request, Error error);
+
+  const Dependencies deps_;
+};
+
+}  // namespace hansa::registry
