@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Compares Hansa on one node with nginx (static files), docker-registry and, where ZOT_BIN names a binary, zot: the same
-data, one run, the servers taking turns within every case, medians of several rounds.
+"""Compares a single Hansa node with nginx (static files), docker-registry and, if ZOT_BIN is set, zot.
 
-The steady figure is a server's own CPU time per unit of work, from /proc/<pid>/task/*/schedstat of its process tree;
-what a client saw stands beside it. Everything runs on loopback in a temporary folder.
+All servers have the same data and take turns within each case. Results are medians of several rounds. The most stable
+figure is the server's CPU time per unit of work, read from /proc/<pid>/task/*/schedstat for its process tree. The
+client's measurement is shown next to it. Everything runs on loopback in a temporary directory.
 """
 import argparse
 import json
@@ -19,12 +19,12 @@ import idle
 import plot
 import report
 
-HEADING = '## One node beside others'
+HEADING = '## One node compared with other servers'
 PLOT = 'one-node.svg'
 
 
 class Progress:
-    """One line that is drawn anew on a terminal; a line a case elsewhere."""
+    """Shows a progress bar on a terminal, and otherwise prints one line per case."""
 
     def __init__(self, steps):
         self.steps, self.done, self.start = steps, 0, time.monotonic()
@@ -50,7 +50,7 @@ class Progress:
 
 
 def measure(case, peers, rounds, progress):
-    """Medians by column: 'hansa' and the others that are there."""
+    """Returns the medians for Hansa and for each other server that is running."""
     columns = {'hansa': case.hansa, **{column: name for column, name in case.others.items() if name in peers}}
     seen = {column: [] for column in columns}
     floors = []
@@ -72,10 +72,10 @@ def measure(case, peers, rounds, progress):
         ratio = figures['hansa']['cpu'] / figures[column]['cpu']
         row['ratios'][column] = {'cpu': ratio, 'bar': case.bars.get(column)}
         if column in case.bars and ratio > case.bars[column]:
-            row['missed'].append(f'{ratio:.2f}x of {column}, the bar is {case.bars[column]:.3g}')
+            row['missed'].append(f'{ratio:.2f}x of {column}, the target is {case.bars[column]:.3g}')
         wall = figures['hansa']['wall'] / figures[column]['wall']
         if column in case.wall_bars and wall > case.wall_bars[column]:
-            row['missed'].append(f'{wall:.2f}x of the time of {column}, the bar is {case.wall_bars[column]:.3g}')
+            row['missed'].append(f'{wall:.2f}x of the time of {column}, the target is {case.wall_bars[column]:.3g}')
     return row
 
 
@@ -93,15 +93,16 @@ def line(row):
 
 
 def table(rows, rounds, command):
-    """For docs/benchmarks.md."""
+    """Returns the section for docs/benchmarks.md."""
     others = ['nginx', 'docker-registry', 'zot']
     text = f'''{HEADING}
 
-`{command}`: Hansa's CPU per unit of work and what one client saw, beside the same for others that had the same data in the same
-run; medians of {rounds} rounds, the servers taking turns. Ratios are of CPU; in brackets the bar. Hansa hashes, checks every chunk that it
-sends, and syncs what it acknowledges. A blob is fetched once before it is measured: figures are of the page cache.
+`{command}` measures CPU time per unit of work, with the client's measurement in parentheses. The servers have the
+same data and take turns. Results are medians of {rounds} rounds. The last three columns divide Hansa's CPU time by the other
+server's, with the target in parentheses. Hansa hashes uploads, verifies every chunk that it sends and syncs what it
+acknowledges. Each blob is fetched once beforehand, so downloads come from the page cache.
 
-| case | unit | Hansa | {' | '.join(others)} | {' | '.join(f'of {other}' for other in others)} |
+| case | unit | Hansa | {' | '.join(others)} | {' | '.join(f'vs. {other}' for other in others)} |
 |---|---|---|{'---|' * 2 * len(others)}
 '''
     for row in rows:
@@ -126,10 +127,10 @@ def floor_table(rows):
     if not rows:
         return ''
     text = '''
-Beside them in the same rounds, what any server must do that keeps P1, in one thread and without network, HTTP or database
-(`bench/floors.py`); and the CPU that the stricter of the bars allows for everything.
+The next table shows the minimum work for a durable push (P1), measured in the same rounds on one thread without
+network, HTTP or database (`bench/floors.py`). The budget is the total CPU time that the stricter target allows.
 
-| case | unit | what must be done | that alone | the bars allow | Hansa |
+| case | unit | minimum work | its cost | budget | Hansa |
 |---|---|---|---|---|---|
 '''
     for row in rows:
@@ -141,24 +142,24 @@ Beside them in the same rounds, what any server must do that keeps P1, in one th
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--json', metavar='FILE', help='write the figures there')
-    parser.add_argument('--cases', metavar='TEXT', help='only cases whose names hold this text')
-    parser.add_argument('--rounds', type=int, default=3, help='of each case (3)')
-    parser.add_argument('--seconds', type=int, default=2, help='of each closed loop (2)')
-    parser.add_argument('--quick', action='store_true', help='without what is 100 MiB or 10,000 connections')
-    parser.add_argument('--write', action='store_true', help='put the table and the plot into docs')
+    parser.add_argument('--json', metavar='FILE', help='write the results to this file')
+    parser.add_argument('--cases', metavar='TEXT', help='run only the cases whose name contains this text')
+    parser.add_argument('--rounds', type=int, default=3, help='rounds per case (default 3)')
+    parser.add_argument('--seconds', type=int, default=2, help='duration of each closed-loop load (default 2)')
+    parser.add_argument('--quick', action='store_true', help='skip the 100 MiB blobs and use fewer idle connections')
+    parser.add_argument('--write', action='store_true', help='update the table and the chart in docs/')
     options = parser.parse_args()
     wanted = [case for case in comparison.cases(options.seconds, options.quick) if (options.cases or '') in case.name]
     memory = (options.cases or '') in idle.NAME
     if not wanted and not memory:
         sys.exit(f'bench: no case has {options.cases!r} in its name')
-    folder = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
+    directory = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
     peers, rows, others = {}, [], []
     try:
         if memory:
-            others = idle.measure(folder, idle.SOME if options.quick else idle.MANY, print)
+            others = idle.measure(directory, idle.SOME if options.quick else idle.MANY, print)
         if wanted:
-            peers = comparison.start(folder)
+            peers = comparison.start(directory)
             progress = Progress(sum(options.rounds * (1 + sum(name in peers for name in case.others.values())) for case in wanted))
             for case in wanted:
                 rows.append(measure(case, peers, options.rounds, progress))
@@ -167,7 +168,7 @@ def main():
     finally:
         for peer in peers.values():
             peer.stop()
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps({'compared': rows, 'memory': others}, indent=1) + '\n')
     if options.write:

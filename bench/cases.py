@@ -1,7 +1,7 @@
-"""The cases of one node: what is done to which servers, and the ratio that is promised for each.
+"""Defines the single-node benchmark cases: the load, the servers and the target ratios.
 
-A case names the way in which Hansa runs ('hansa', 'hansa+rights', 'hansa+tls') and what it is compared with. The ratio
-is Hansa's CPU per unit of work by the other's.
+A case names a Hansa configuration ('hansa', 'hansa+rights' or 'hansa+tls') and the servers to compare it with. A ratio
+is Hansa's CPU time per unit of work divided by the other server's.
 """
 import dataclasses
 import json
@@ -26,27 +26,27 @@ MOUNTED = 20
 @dataclasses.dataclass
 class Case:
     name: str
-    unit: str  # of the CPU figure
+    unit: str  # The unit of the CPU figure.
     wall_unit: str
     load: Callable  # (peer, round) -> {'cpu', 'wall'}
     hansa: str = 'hansa'
     others: dict = dataclasses.field(default_factory=dict)  # column: peer
-    bars: dict = dataclasses.field(default_factory=dict)    # column: the most that the ratio may be
+    bars: dict = dataclasses.field(default_factory=dict)  # column: maximum ratio
     wall_bars: dict = dataclasses.field(default_factory=dict)
-    floor: tuple = ()  # what no server can do without, and the function of floors.py that measures it
+    floor: tuple = ()  # The name of the unavoidable work, and its function in floors.py.
 
 
-def start(folder):
-    """All servers, filled with the same image and blobs."""
-    tls = ht.Certificates(folder / 'certificates')
+def start(directory):
+    """Starts all servers and gives them the same image and blobs."""
+    tls = ht.Certificates(directory / 'certificates')
     started = []
     try:
         for plain in servers.starters():
-            started.append(plain(folder))
-        started.append(servers.start_hansa(folder, 'hansa+rights', user=servers.USER))
-        started.append(servers.start_hansa(folder, 'hansa+tls', tls=tls))
-        started.append(servers.start_nginx(folder, 'nginx+tls', tls=tls))
-        fill(started, folder)
+            started.append(plain(directory))
+        started.append(servers.start_hansa(directory, 'hansa+rights', user=servers.USER))
+        started.append(servers.start_hansa(directory, 'hansa+tls', tls=tls))
+        started.append(servers.start_nginx(directory, 'nginx+tls', tls=tls))
+        populate(started, directory)
     except BaseException:
         for peer in started:
             peer.stop()
@@ -54,7 +54,7 @@ def start(folder):
     return {peer.name: peer for peer in started}
 
 
-def fill(started, folder):
+def populate(started, directory):
     source = random.Random(7)
     blobs = {name: source.randbytes(size) for name, size in BLOBS.items()}
     config, layer = b'{"architecture":"amd64","os":"linux"}', source.randbytes(5000)
@@ -78,32 +78,32 @@ def fill(started, folder):
         repository = '/v2/bench/app'
         peer.paths = {'ping': '/v2/', 'by tag': f'{repository}/manifests/v001',
                       'by digest': f'{repository}/manifests/{ht.sha256(body)}',
-                      'tags': f'{repository}/tags/list?n={TAGS}', 'catalogue': f'/v2/_catalog?n={REPOSITORIES}',
+                      'tags': f'{repository}/tags/list?n={TAGS}', 'catalog': f'/v2/_catalog?n={REPOSITORIES}',
                       **{name: f'{repository}/blobs/{ht.sha256(data)}' for name, data in blobs.items()}}
         peer.body = body
-    serve_files(started, folder, blobs, body, tags)
+    serve_files(started, directory, blobs, body, tags)
 
 
 def fresh_small(source):
     return [source.randbytes(2000) for _ in range(MOUNTED)]
 
 
-def serve_files(started, folder, blobs, body, tags):
-    """What nginx serves: the bytes of the same answers."""
+def serve_files(started, directory, blobs, body, tags):
+    """Writes the registry's response bodies as files for nginx."""
     repositories = ['bench/app', *(f'many/r{number:03}' for number in range(REPOSITORIES))][:REPOSITORIES]
     files = {'ping': b'{}', 'manifest': body, 'tags': json.dumps({'name': 'bench/app', 'tags': tags}).encode(),
-             'catalogue': json.dumps({'repositories': repositories}).encode(),
+             'catalog': json.dumps({'repositories': repositories}).encode(),
              **{name.replace(' ', ''): data for name, data in blobs.items()}}
     for name, data in files.items():
-        (folder / 'www' / name).write_bytes(data)
+        (directory / 'www' / name).write_bytes(data)
     for peer in started:
         if not peer.pushes:
             peer.paths = {'ping': '/ping', 'by tag': '/manifest', 'by digest': '/manifest', 'tags': '/tags',
-                          'catalogue': '/catalogue', **{name: '/' + name.replace(' ', '') for name in blobs}}
+                          'catalog': '/catalog', **{name: '/' + name.replace(' ', '') for name in blobs}}
 
 
 def cases(seconds, quick=False):
-    """`seconds` of each closed loop."""
+    """Returns the cases. `seconds` is the duration of each closed-loop load."""
     nginx, registry, zot = {'nginx': 'nginx'}, {'docker-registry': 'docker-registry'}, {'zot': 'zot'}
     pushers, everyone = {**registry, **zot}, {**nginx, **registry, **zot}
     micro = {'unit': 'µs', 'wall_unit': 'requests/s'}
@@ -121,13 +121,13 @@ def cases(seconds, quick=False):
     out.append(Case('HEAD manifest by tag', load=lambda peer, _: loads.heads(peer, peer.paths['by tag'], seconds),
                     others=everyone, **micro))
     small(f'tags, a page of {TAGS}', 'tags', 2)
-    small(f'catalogue, a page of {REPOSITORIES}', 'catalogue', None)
+    small(f'catalog, a page of {REPOSITORIES}', 'catalog', None)
     small('GET manifest by tag, TLS', 'by tag', None, hansa='hansa+tls', others={'nginx': 'nginx+tls'})
     blobs = dict(list(BLOBS.items())[:2]) if quick else BLOBS
     for size, count in blobs.items():
         out.append(Case(f'GET blob {size}', load=lambda peer, _, r=size, c=count: loads.download(peer, peer.paths[r], seconds, c),
                         others=everyone, bars={'nginx': 1.1}, **bulk))
-    out.append(Case('GET blob 10 MiB in parts of 256 KiB',
+    out.append(Case('GET blob 10 MiB in ranges of 256 KiB',
                     load=lambda peer, _: loads.download(peer, peer.paths['10 MiB'], seconds, 10 * MIB, PART),
                     others=everyone, **bulk))
     for size, count in blobs.items():
@@ -146,7 +146,7 @@ def cases(seconds, quick=False):
                     floor=('files and syncs', floors.syncing)))
     out.append(Case('cross-mount of a blob', load=lambda peer, n: loads.mounts(peer, n, peer.mountable), others=pushers,
                     unit='µs', wall_unit='mounts/s'))
-    out.append(Case('9 manifests by tag to 1 push of one', load=lambda peer, _: mixed(peer, seconds), others=pushers, **micro))
+    out.append(Case('9 manifest GETs per manifest push', load=lambda peer, _: mixed(peer, seconds), others=pushers, **micro))
     return out
 
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""What a cluster costs: the same load on a single node and on one node of three, in one run, taking turns.
+"""Compares the cost of the same load on a single node and on one node of a three-node cluster.
 
-CPU is that of Hansa's own processes (all nodes together; neither etcd's nor the load's), per manifest GET by tag at 64
-concurrent requests. Reads of the engine are counted by etcd's own metrics; commits of a push by the revisions at which
-its records stand. HANSA_ETCD names another etcd.
+CPU time is that of all Hansa processes, without etcd and the load generator, per manifest GET by tag at 64 concurrent
+requests. etcd's metrics count its requests, and the revisions of a push's records count its commits. HANSA_ETCD selects
+another etcd program.
 """
 import json
 import os
@@ -11,21 +11,19 @@ import pathlib
 import re
 import statistics
 import subprocess
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'tests/lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
-import report  # noqa: E402
+import cluster_testing as ct
+import hansa_testing as ht
+import report
 
 ROUNDS, SECONDS, CONNECTIONS, LAYERS = 5, 4, 64, 10
 CPU_BAR, COMMIT_BAR = 1.3, 12
-HEADING = '## A cluster of three'
+HEADING = '## Cost of a three-node cluster'
 
 
 def cpu_seconds(pids):
-    """Of the processes alone: a managed etcd is a child of its node."""
+    """Returns the CPU seconds of these processes without their children, which excludes a managed etcd."""
     total = 0
     for pid in pids:
         for thread in pathlib.Path(f'/proc/{pid}/task').iterdir():
@@ -34,7 +32,7 @@ def cpu_seconds(pids):
 
 
 def load(url, path, pids):
-    """(CPU µs per request, requests per second, requests)."""
+    """Returns (CPU µs per request, requests per second, requests)."""
     before = cpu_seconds(pids)
     done = subprocess.run(['wrk', '-t1', f'-c{CONNECTIONS}', f'-d{SECONDS}s', '-H', f'Accept: {ht.OCI_MANIFEST}', url + path],
                           capture_output=True, text=True, check=True)
@@ -46,7 +44,7 @@ def load(url, path, pids):
 
 
 def engine_calls(cluster):
-    """{method: calls that etcd's members have answered so far}; what Hansa may use for a barrier."""
+    """Returns {method: calls that etcd has served} for the methods that a barrier may use."""
     totals = {}
     for node in cluster.nodes:
         for method in ('Range', 'Put', 'Txn'):
@@ -73,13 +71,13 @@ def compare(single, cluster, path):
 
 
 def push_commits(cluster, together):
-    """Commits of one push of an image of LAYERS layers: distinct revisions of the records that pushes write."""
+    """Pushes an image of LAYERS layers and returns its number of commits, counted as distinct revisions."""
     name = 'cost/together' if together else 'cost/apart'
     before = cluster.etcd_revision()
     client = ct.Node(cluster.urls[0], 30.0)
     layers = [os.urandom(3000) for _ in range(LAYERS)]
     config = json.dumps({'architecture': 'amd64', 'os': 'linux', 'x': name}).encode()
-    if together:  # as clients push: several layers at once
+    if together:  # Real clients push several layers concurrently.
         threads = [threading.Thread(target=ct.Node(cluster.urls[0], 30.0).push_blob, args=(name, layer)) for layer in layers]
         for thread in threads:
             thread.start()
@@ -99,22 +97,22 @@ def table(version, alone, together, calls, commits):
     ratio = together[0] / alone[0]
     return f'''{HEADING}
 
-`./dev bench cluster-cost` on a 2-core machine that carries three nodes, three etcds {version} and the load; CPU is Hansa's processes
-alone, medians of {ROUNDS} rounds, taking turns with a single node.
+`./dev bench cluster-cost` runs three nodes, three etcd {version} servers and the load on one 2-core machine. CPU time
+counts only Hansa's processes. Results are medians of {ROUNDS} rounds that alternate with a single node.
 
-| case | single node | cluster | bar |
+| case | single node | cluster | target |
 |---|---|---|---|
-| GET manifest by tag, {CONNECTIONS} at once, CPU µs | {alone[0]:.1f} | {together[0]:.1f} ({ratio:.2f}x) | {CPU_BAR}x (etcd 3.6.9) |
+| GET manifest by tag, {CONNECTIONS} concurrent, CPU µs | {alone[0]:.1f} | {together[0]:.1f} ({ratio:.2f}x) | {CPU_BAR}x (etcd 3.6.9) |
 | the same, requests/s | {alone[1]:.0f} | {together[1]:.0f} | |
-| calls of etcd per request: Range, Put, Txn | - | {calls["Range"]:.4f}, {calls["Put"]:.4f}, {calls["Txn"]:.4f} | far below 1 |
-| commits of a push of {LAYERS} layers, one after the other | - | {commits[0]} | {COMMIT_BAR} |
-| the same, layers at once | - | {commits[1]} | {COMMIT_BAR} |
+| etcd calls per request: Range, Put, Txn | - | {calls["Range"]:.4f}, {calls["Put"]:.4f}, {calls["Txn"]:.4f} | far below 1 |
+| commits per push of {LAYERS} layers, sequential | - | {commits[0]} | {COMMIT_BAR} |
+| the same, concurrent | - | {commits[1]} | {COMMIT_BAR} |
 '''
 
 
-def measure(folder):
-    single = ht.Server(folder / 'single', config={'log': {'level': 'error'}})
-    cluster = ct.TestCluster(folder / 'cluster', extra={'log': {'level': 'error'}})
+def measure(directory):
+    single = ht.Server(directory / 'single', config={'log': {'level': 'error'}})
+    cluster = ct.TestCluster(directory / 'cluster', extra={'log': {'level': 'error'}})
     try:
         single.start()
         cluster.begin()
@@ -130,4 +128,4 @@ def measure(folder):
 
 
 if __name__ == '__main__':
-    report.run(__doc__, HEADING, lambda folder: table(*measure(folder)))
+    report.run(__doc__, HEADING, lambda directory: table(*measure(directory)))

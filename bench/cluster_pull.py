@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""One hot image pulled by many clients that know one address, from clusters of 1, 2, 3 and 5 nodes.
+"""Measures many clients pulling one image through one address, from clusters of 1, 2, 3 and 5 nodes.
 
-Every node has a network namespace and a link of its own, shaped by tbf in both directions; the clients' link is not
-shaped. Bytes are those that the kernel counted at the switch. Clients are curl, three layers at a time, following
-redirects; with --ranges the image is one layer of the same size, and they fetch it in parts of 16 MiB. Needs root (ip, tc). Names: n1.hansa.test ... in the namespaces' own hosts files.
+Each node has a network namespace and a link that tbf limits in both directions. The clients' link is unlimited. The
+kernel counts the bytes at the switch. The clients are curl processes that fetch three layers at a time and follow
+redirects. With --ranges, the image is one layer of the same total size, fetched in ranges of 16 MiB. Each namespace's
+hosts file defines the names n1.hansa.test and so on. Needs root (ip, tc).
 """
 import argparse
 import json
@@ -16,29 +17,28 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'tests/lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
-import plot  # noqa: E402
-import report  # noqa: E402
-from net_cluster import CLIENT, NetCluster, NetNode, Network, run  # noqa: E402
+import cluster_testing as ct
+import hansa_testing as ht
+import plot
+import report
+from net_cluster import CLIENT, NetCluster, NetNode, Network, run
 
 LAYERS, CLIENTS, PARALLEL = 8, 20, 3
-TBF_PAYLOAD = 0.957  # of the rate arrives as payload: headers of Ethernet, IP and TCP
-HEADING = '## One hot image from N nodes'
+TBF_PAYLOAD = 0.957  # The fraction of the link rate that remains after Ethernet, IP and TCP headers.
+HEADING = '## Pulling one image from N nodes'
 PART = 16 * 1024 * 1024  # bytes
-LEAST = 0.90  # of N links, as asked for
+LEAST = 0.90  # The target, as a fraction of the combined rate of N links.
 
 
 def busy():
-    """(busy, all) ticks of the machine."""
+    """Returns the machine's (busy, total) CPU ticks."""
     ticks = [int(word) for word in pathlib.Path('/proc/stat').read_text().splitlines()[0].split()[1:9]]
     return sum(ticks) - ticks[3] - ticks[4], sum(ticks)
 
 
 def push(url, layers, size):
     client, source = ct.Node(url, 300.0), random.Random(1)
-    # In pieces: Python's generator makes less than 256 MiB at once.
+    # One call of randbytes returns less than 256 MiB.
     blobs = [b''.join(source.randbytes(min(PART, size - at)) for at in range(0, size, PART)) for _ in range(layers)]
     for blob in blobs:
         client.push_blob('hot/app', blob)
@@ -47,22 +47,23 @@ def push(url, layers, size):
     return [ht.sha256(blob) for blob in blobs]
 
 
-def wait_all_hold(cluster, digests):
-    """Until the first node sends clients to every other for every layer, and the bytes are there."""
+def wait_for_replication(cluster, digests):
+    """Waits until the first node redirects clients to every other node for every layer."""
     client = ct.Node(cluster.nodes[0].url, 60.0)
     names = {node.url for node in cluster.nodes[1:]}
     for digest in digests:
         seen, end = set(), time.monotonic() + 300
         while not names <= seen:
             if time.monotonic() > end:
-                raise ct.tool.Problem(f'clients are sent to {seen} only')
+                raise ct.tool.ClusterError(f'clients are redirected to {seen} only')
             answer = client.request('GET', f'/v2/hot/app/blobs/{digest}', None, {'Range': 'bytes=0-1048575'})
             seen.add(answer.headers.get('Location', '').split('/v2/')[0])
-    time.sleep(30)  # what was asked for just now is forgotten: the shares begin evenly
+    time.sleep(30)  # Let the load from these requests decay, so that the nodes start evenly.
 
 
 def pull(url, pieces):
-    """All clients at once; returns seconds. `pieces`: (digest, range or None), of which each client begins at another."""
+    """Runs all clients and returns the seconds taken. Each starts at a different (digest, range or None) of `pieces`.
+    """
     jobs = []
     for number in range(CLIENTS):
         begin = number * len(pieces) // CLIENTS if len(pieces) > CLIENTS else number % len(pieces)
@@ -74,17 +75,17 @@ def pull(url, pieces):
         jobs.append(words)
     start = time.monotonic()
     running = [subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) for words in jobs]
-    # curl shows its progress on standard error when it works in parallel, whatever it is told.
+    # In parallel mode curl always writes its progress to standard error.
     failures = [error.decode()[-200:] for job in running if (error := job.communicate()[1]) is not None and job.returncode]
     if failures:
-        raise ct.tool.Problem(f'{len(failures)} clients failed: {failures[0]}')
+        raise ct.tool.ClusterError(f'{len(failures)} clients failed: {failures[0]}')
     return time.monotonic() - start
 
 
 def inside(options):
-    """One size of cluster; runs in the clients' namespace. Prints the figures as JSON."""
-    folder = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
-    cluster = NetCluster(folder / 'cluster')
+    """Measures one cluster size from the clients' namespace and prints the results as JSON."""
+    directory = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
+    cluster = NetCluster(directory / 'cluster')
     network = Network(options.inside, options.rate)
     size = options.layer_mib * 1024 * 1024
     try:
@@ -93,7 +94,7 @@ def inside(options):
         layers = 1 if options.ranges else LAYERS
         size = size * LAYERS // layers
         digests = push(cluster.nodes[0].url, layers, size)
-        wait_all_hold(cluster, digests)
+        wait_for_replication(cluster, digests)
         parts = [f'{at}-{min(at + PART, size) - 1}' for at in range(0, size, PART)] if options.ranges else [None]
         before, ticks = network.sent(), busy()
         seconds = pull(cluster.nodes[0].url, [(digest, part) for digest in digests for part in parts])
@@ -103,11 +104,11 @@ def inside(options):
                           'busy': (later[0] - ticks[0]) / (later[1] - ticks[1])}))
     finally:
         cluster.down()
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)
 
 
 def sizes(program, options, client_rate=None, more=()):
-    """The figures of each size of cluster, as `program --inside N` prints them in the clients' namespace."""
+    """Runs `program --inside N` in the clients' namespace for each cluster size and yields its results."""
     name = pathlib.Path(program).stem.replace('_', '-')
     if os.geteuid():
         sys.exit(f'{name}: needs root, for network namespaces')
@@ -138,31 +139,33 @@ def row(figures, rate):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--nodes', default='1,2,3,5', help='sizes of clusters')
+    parser.add_argument('--nodes', default='1,2,3,5', help='cluster sizes')
     parser.add_argument('--rate', type=int, default=200, help='Mbit/s of each node\'s link')
     parser.add_argument('--layer-mib', type=int, default=16)
-    parser.add_argument('--ranges', action='store_true', help='one layer, fetched in parts')
-    parser.add_argument('--both', action='store_true', help='the image as layers, then as one that is fetched in parts')
-    parser.add_argument('--write', action='store_true', help='put table and chart into docs')
+    parser.add_argument('--ranges', action='store_true', help='use one layer, fetched in ranges')
+    parser.add_argument('--both', action='store_true', help='run without and then with --ranges')
+    parser.add_argument('--write', action='store_true', help='update the table and the chart in docs/')
     parser.add_argument('--inside', type=int, help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.inside:
         return inside(options)
     series = {}
     lines = [HEADING, '',
-             f'`./dev bench cluster-pull` on a 2-core machine: {CLIENTS} clients (curl, {PARALLEL} requests at a time) that all know the first '
-             f'node only pull one image of {LAYERS} x {options.layer_mib} MiB, or one layer of the same size in parts of {PART >> 20} MiB; each '
-             f'node\'s link carries {options.rate} Mbit/s.', '',
-             '| image | nodes | payload Mbit/s | of what the links can carry | of N links\' rate | bytes per node max/min | the first node beyond its share | CPU busy |',
+             f'`./dev bench cluster-pull` runs {CLIENTS} curl clients with {PARALLEL} concurrent requests each on a 2-core machine. '
+             'They know only',
+             f'the first node and pull one image of {LAYERS} x {options.layer_mib} MiB, or one layer of the same size in ranges '
+             f'of {PART >> 20} MiB. Each node has a',
+             f'link of {options.rate} Mbit/s.', '',
+             '| image | nodes | payload Mbit/s | fraction of payload capacity | fraction of link rate | bytes per node, max/min | excess of the first node | CPU busy |',
              '|---|---|---|---|---|---|---|---|']
     for ranges in (False, True) if options.both else (options.ranges,):
-        kind = 'one layer in parts' if ranges else f'{LAYERS} layers'
+        kind = 'one layer in ranges' if ranges else f'{LAYERS} layers'
         for figures in sizes(__file__, options, more=('--layer-mib', options.layer_mib, *(['--ranges'] if ranges else []))):
             lines.append(f'| {kind} ' + row(figures, options.rate))
             series.setdefault(kind, {})[figures['nodes']] = figures['payload'] / figures['seconds'] * 8 / 1e6
             print(lines[-1], file=sys.stderr)
     if options.write:
-        plot.chart(ht.ROOT / 'docs/hot-image.svg', 'One hot image from N nodes, clients that know one address', series, options.rate, LEAST)
+        plot.chart(ht.ROOT / 'docs/hot-image.svg', 'Pulling one image from N nodes through one address', series, options.rate, LEAST)
         lines += ['', '![aggregate throughput by number of nodes](hot-image.svg)']
     show(lines, HEADING, options.write)
 

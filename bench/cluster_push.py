@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Pushes to clusters of 1, 3 and 5 nodes over shaped links: what the second copy costs, and how the rest get theirs.
+"""Measures the cost of replication for pushes to clusters of 1, 3 and 5 nodes with rate-limited links.
 
-The rig of cluster_pull.py, with the client's link shaped like the nodes'. Layers are pushed one after the other, as one
-PATCH each. A node holds a blob when its file has its name. Needs root (ip, tc).
+It uses the network of cluster_pull.py and limits the client's link too. Layers are pushed sequentially, with one PATCH
+each. A node has a blob once the file exists under its final name. Needs root (ip, tc).
 """
 import argparse
 import json
@@ -13,10 +13,10 @@ import sys
 import tempfile
 import time
 
-import cluster_pull as rig
+import cluster_pull as harness
 from cluster_pull import ct, ht
 
-HEADING = '## Pushes over shaped links'
+HEADING = '## Pushes over rate-limited links'
 BYTES = {'Content-Type': 'application/octet-stream'}
 
 
@@ -37,7 +37,7 @@ def push_layer(client, repository, blob):
 
 
 def measure(cluster, network, blobs):
-    """One image; returns the figures."""
+    """Pushes one image and returns the measurements."""
     client = ct.Node(cluster.nodes[0].url, 600.0)
     repository, digests = f'push/{ht.sha256(blobs[0])[7:19]}', [ht.sha256(blob) for blob in blobs]
     before, start = network.sent(), time.monotonic()
@@ -46,8 +46,8 @@ def measure(cluster, network, blobs):
     client.push_blob(repository, b'{}')
     client.push_manifest(repository, 'v1', ct.manifest_of(b'{}', blobs))
     pushed = time.monotonic()
-    if not ct.tool.wait_until(lambda: all(ct.holds(n, d) for n in cluster.nodes for d in digests), 600):
-        raise ct.tool.Problem('not every node got the blobs')
+    if not ct.tool.wait_until(lambda: all(ct.has_blob(n, d) for n in cluster.nodes for d in digests), 600):
+        raise ct.tool.ClusterError('not every node got the blobs')
     spread, after = time.monotonic(), network.sent()
     size = sum(map(len, blobs))
     return {'push': pushed - start, 'spread': spread - pushed, 'size': size,
@@ -56,50 +56,53 @@ def measure(cluster, network, blobs):
 
 
 def inside(options):
-    folder = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
-    cluster, source = rig.NetCluster(folder / 'cluster'), random.Random(options.inside)
-    network = rig.Network(options.inside, options.rate)
+    directory = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
+    cluster, source = harness.NetCluster(directory / 'cluster'), random.Random(options.inside)
+    network = harness.Network(options.inside, options.rate)
     try:
-        cluster.prepare(options.inside, {'log': {'level': 'warn'}}, rig.NetNode)
+        cluster.prepare(options.inside, {'log': {'level': 'warn'}}, harness.NetNode)
         cluster.up()
         time.sleep(2)
-        ticks, rows = rig.busy(), []
+        ticks, rows = harness.busy(), []
         for layers, mib in ((1, options.blob_mib), (options.layers, options.blob_mib // options.layers)):
             rows.append(measure(cluster, network, [random_bytes(source, mib) for _ in range(layers)]))
-        later = rig.busy()
+        later = harness.busy()
         print(json.dumps({'nodes': options.inside, 'rows': rows, 'busy': (later[0] - ticks[0]) / (later[1] - ticks[1])}))
-    except ct.tool.Problem as problem:
+    except ct.tool.ClusterError as problem:
         sys.exit(f'cluster-push: {problem}')
     finally:
         cluster.down()
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--nodes', default='1,3,5', help='sizes of clusters; the first is what the others are compared with')
+    parser.add_argument('--nodes', default='1,3,5', help='cluster sizes; the first is the baseline')
     parser.add_argument('--rate', type=int, default=200, help='Mbit/s of each link')
     parser.add_argument('--blob-mib', type=int, default=128)
     parser.add_argument('--layers', type=int, default=8)
-    parser.add_argument('--write', action='store_true', help='put the table into docs/benchmarks.md')
+    parser.add_argument('--write', action='store_true', help='update the table in docs/benchmarks.md')
     parser.add_argument('--inside', type=int, help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.inside:
         return inside(options)
     lines = [HEADING, '',
-             f'`./dev bench cluster-push` on a 2-core machine: an image of {options.blob_mib} MiB, as one layer and as {options.layers}, pushed through the '
-             f'first node; every link, the client\'s too, carries {options.rate} Mbit/s. Copies are bytes that left a node, by the image\'s size.', '',
-             '| nodes | layers | push, s | of one node\'s | all hold it after the 201, of one transfer | copies the first node sent | copies sent in all | CPU busy |',
+             f'`./dev bench cluster-push` pushes an image of {options.blob_mib} MiB through the first node, as one layer and as '
+             f'{options.layers} layers, on a',
+             f'2-core machine. Every link, including the client\'s, carries {options.rate} Mbit/s. Copies are the bytes sent '
+             'divided by the',
+             'image size.', '',
+             '| nodes | layers | push, s | vs. one node | time from the 201 to full replication, in transfers | copies sent by the first node | copies sent in total | CPU busy |',
              '|---|---|---|---|---|---|---|---|']
     alone = {}
-    for figures in rig.sizes(__file__, options, options.rate, ('--blob-mib', options.blob_mib, '--layers', options.layers)):
+    for figures in harness.sizes(__file__, options, options.rate, ('--blob-mib', options.blob_mib, '--layers', options.layers)):
         for layers, row in zip((1, options.layers), figures['rows']):
-            transfer = row['size'] * 8 / (options.rate * 1e6 * rig.TBF_PAYLOAD)
+            transfer = row['size'] * 8 / (options.rate * 1e6 * harness.TBF_PAYLOAD)
             base = alone.setdefault(layers, row['push'])
             lines.append(f'| {figures["nodes"]} | {layers} | {row["push"]:.2f} | {row["push"] / base:.2f} | {row["spread"] / transfer:.2f} | '
                          f'{row["first"]:.2f} | {row["all"]:.2f} | {figures["busy"] * 100:.0f} % |')
             print(lines[-1], file=sys.stderr)
-    rig.show(lines, HEADING, options.write)
+    harness.show(lines, HEADING, options.write)
 
 
 if __name__ == '__main__':

@@ -1,35 +1,34 @@
 #!/usr/bin/env python3
-"""What honest clients feel while others attack: latencies of a manifest GET by tag, alone and beside an attack that goes
-on, in one run. The attack: requests hidden in requests, floods of headers, manifests that are bombs, paths and ranges
-that are tricks, a storm of wrong passwords, bodies without an end, answers that nobody reads, and heads that come by a
-byte a second; paced, so that it costs the server and not only the machine that it shares with it.
+"""Measures the latency of ordinary manifest GETs by tag, alone and during an attack.
+
+The attack uses request smuggling, header floods, manifest bombs, malicious paths and ranges, password guessing, endless
+bodies, unread responses, and headers sent at one byte per second. It is rate-limited so that the result shows its cost
+to the server and not only the attackers' use of the shared machine.
 """
 import base64
 import multiprocessing
 import pathlib
 import re
 import socket
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'tests/lib'))
-import hansa_testing as ht  # noqa: E402
-import hostile_corpus as hc  # noqa: E402
-import loads  # noqa: E402
-import report  # noqa: E402
+import hansa_testing as ht
+import hostile_corpus as hc
+import loads
+import report
 
 SECONDS, CONNECTIONS, ROUNDS = 8, 8, 3
-SLOW, PAUSE = 300, 0.02  # connections; seconds between two attacks of one attacker
-UNREAD, UNREAD_BYTES = 50, 16 << 20  # connections; of the blob that they ask for
-PIECE = 64 * 1024  # of a body without an end
+SLOW, PAUSE = 300, 0.02  # Slow connections, and seconds between the requests of one attacker.
+UNREAD, UNREAD_BYTES = 50, 16 << 20  # Connections that never read, and the size of their blob.
+PIECE = 64 * 1024  # The chunk size of an endless body.
 P99_BAR, MEMORY_BAR = 3.0, 256
 MANIFESTS = '/v2/bench/app/manifests'
-HEADING = '## Beside an attack'
+HEADING = '## Latency during an attack'
 USER = 'alice'
 
 
 def attack(port, digest, image):
-    """Until it is ended."""
+    """Sends malicious requests until the process is killed."""
     tricks = ['/v2/../../etc/passwd', '/v2/%2e%2e/%2e%2e/etc/passwd', '/v2//bench//app/tags/list', '/v2/' + 'a/' * 2000 + 'tags/list']
     ranges = ['bytes=' + ','.join(f'{i}-{i}' for i in range(2000)), 'bytes=18446744073709551615-18446744073709551617']
     raw = [*(hc.request(f'GET {path} HTTP/1.1') for path in tricks),
@@ -42,74 +41,74 @@ def attack(port, digest, image):
     while True:
         for data in raw:
             try:
-                with socket.create_connection(('127.0.0.1', port), timeout=10) as wire:
-                    wire.sendall(data)
-                    while wire.recv(65536):
+                with socket.create_connection(('127.0.0.1', port), timeout=10) as sock:
+                    sock.sendall(data)
+                    while sock.recv(65536):
                         pass
             except OSError:
                 pass
             time.sleep(PAUSE)
 
 
-def guess(port):
-    """Passwords, each another one."""
+def guess_passwords(port):
+    """Tries a different wrong password in each request."""
     number = 0
     while True:
         number += 1
         login = base64.b64encode(f'{USER}:guess {number}'.encode()).decode()
-        with socket.create_connection(('127.0.0.1', port), timeout=10) as wire:
-            wire.sendall(hc.request('GET /v2/ HTTP/1.1', f'Authorization: Basic {login}', 'Connection: close'))
-            while wire.recv(65536):
+        with socket.create_connection(('127.0.0.1', port), timeout=10) as sock:
+            sock.sendall(hc.request('GET /v2/ HTTP/1.1', f'Authorization: Basic {login}', 'Connection: close'))
+            while sock.recv(65536):
                 pass
         time.sleep(PAUSE)
 
 
-def pour(port, login):
-    """Chunked bodies that never end, in uploads that nobody finishes; and a blob that nobody reads."""
+def send_endless_bodies(port, login):
+    """Sends endless chunked bodies to uploads that are never finished."""
     begin = hc.request('POST /v2/bench/poured/blobs/uploads/ HTTP/1.1', f'Authorization: {login}', 'Content-Length: 0')
-    wires = []
+    sockets = []
     while True:
-        if len(wires) < UNREAD:
-            with socket.create_connection(('127.0.0.1', port), timeout=10) as wire:
-                wire.sendall(begin)
-                place = re.search(rb'Location: (\S+)', wire.recv(65536)).group(1).decode()
-            wires.append(socket.create_connection(('127.0.0.1', port), timeout=10))
-            wires[-1].sendall(hc.request(f'PATCH {place} HTTP/1.1', f'Authorization: {login}', 'Transfer-Encoding: chunked'))
-        for wire in list(wires):
+        if len(sockets) < UNREAD:
+            with socket.create_connection(('127.0.0.1', port), timeout=10) as sock:
+                sock.sendall(begin)
+                place = re.search(rb'Location: (\S+)', sock.recv(65536)).group(1).decode()
+            sockets.append(socket.create_connection(('127.0.0.1', port), timeout=10))
+            sockets[-1].sendall(hc.request(f'PATCH {place} HTTP/1.1', f'Authorization: {login}', 'Transfer-Encoding: chunked'))
+        for sock in list(sockets):
             try:
-                wire.sendall(b'%x\r\n%s\r\n' % (PIECE, bytes(PIECE)))
+                sock.sendall(b'%x\r\n%s\r\n' % (PIECE, bytes(PIECE)))
             except OSError:
-                wires.remove(wire)
+                sockets.remove(sock)
             time.sleep(PAUSE)
 
 
-def ignore(port, digest):
-    """Asks for much and reads nothing."""
-    wires = []
+def leave_responses_unread(port, digest):
+    """Requests a large blob on many connections and never reads the responses."""
+    sockets = []
     while True:
-        while len(wires) < UNREAD:
-            wires.append(socket.create_connection(('127.0.0.1', port)))
-            wires[-1].sendall(hc.request(f'GET /v2/bench/app/blobs/{digest} HTTP/1.1'))
+        while len(sockets) < UNREAD:
+            sockets.append(socket.create_connection(('127.0.0.1', port)))
+            sockets[-1].sendall(hc.request(f'GET /v2/bench/app/blobs/{digest} HTTP/1.1'))
         time.sleep(1)
 
 
-def dawdle(port):
-    """Heads that do not end."""
-    wires = []
+def send_slow_headers(port):
+    """Sends request headers at one byte per second and never finishes them."""
+    sockets = []
     while True:
-        while len(wires) < SLOW:
-            wires.append(socket.create_connection(('127.0.0.1', port)))
-        for wire in list(wires):
+        while len(sockets) < SLOW:
+            sockets.append(socket.create_connection(('127.0.0.1', port)))
+        for sock in list(sockets):
             try:
-                wire.sendall(b'G')
+                sock.sendall(b'G')
             except OSError:
-                wires.remove(wire)
+                sockets.remove(sock)
         time.sleep(1)
 
 
-def measure(folder):
+def measure(directory):
     rights = {'**': {'policies': [{'users': [USER], 'actions': ht.ALL_ACTIONS}], 'anonymousPolicy': ['read']}}
-    server = ht.Server(folder, users={USER: 'secret'},
+    server = ht.Server(directory, users={USER: 'secret'},
                        config={'log': {'level': 'error'}, 'http': {'accessControl': {'repositories': rights}}})
     login = 'Basic ' + base64.b64encode(f'{USER}:secret'.encode()).decode()
     try:
@@ -121,13 +120,13 @@ def measure(folder):
         rows = {'alone': [], 'attacked': []}
         for _ in range(ROUNDS):
             rows['alone'].append(loads.latencies(url, CONNECTIONS, SECONDS))
-            attacks = ((attack, digest, image), (guess,), (pour, login), (ignore, large), (dawdle,))
+            attacks = ((attack, digest, image), (guess_passwords,), (send_endless_bodies, login), (leave_responses_unread, large), (send_slow_headers,))
             attackers = [multiprocessing.Process(target=what, args=(server.port, *rest), daemon=True) for what, *rest in attacks]
             for attacker in attackers:
                 attacker.start()
             rows['attacked'].append(loads.latencies(url, CONNECTIONS, SECONDS))
             if not all(attacker.is_alive() for attacker in attackers):
-                raise SystemExit('an attacker gave up')
+                raise SystemExit('an attacker process exited early')
             for attacker in attackers:
                 attacker.kill()
                 attacker.join()
@@ -142,11 +141,12 @@ def table(rows, peak):
         return sorted(row[column] for row in rows[name])[ROUNDS // 2]
     text = f'''{HEADING}
 
-`./dev bench hostile`: {CONNECTIONS} honest connections that ask for a manifest by tag, alone and beside smuggled requests, floods, manifests
-that are bombs, tricks with paths and ranges, a storm of wrong passwords, {UNREAD} bodies without an end, {UNREAD} answers that nobody reads and
-{SLOW} heads that come by a byte a second; medians of {ROUNDS} rounds of {SECONDS} s. Peak memory of the server: {peak} MiB (bar {MEMORY_BAR}).
+`./dev bench hostile` requests a manifest by tag on {CONNECTIONS} ordinary connections, alone and during an attack. The attack uses
+request smuggling, floods, manifest bombs, malicious paths and ranges, password guessing, {UNREAD} endless bodies, {UNREAD} unread
+responses and {SLOW} connections that send one byte per second. Results are medians of {ROUNDS} rounds of {SECONDS} s. The server's peak
+memory was {peak} MiB (target {MEMORY_BAR}).
 
-| | alone | attacked | bar |
+| | alone | attacked | target |
 |---|---|---|---|
 '''
     for name, column, bar in (('median, ms', 0, ''), ('p99, ms', 1, f'{P99_BAR:.0f}x'), ('requests/s', 2, '')):
@@ -156,4 +156,4 @@ that are bombs, tricks with paths and ranges, a storm of wrong passwords, {UNREA
 
 
 if __name__ == '__main__':
-    report.run(__doc__, HEADING, lambda folder: table(*measure(folder)))
+    report.run(__doc__, HEADING, lambda directory: table(*measure(directory)))

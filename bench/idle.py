@@ -1,5 +1,5 @@
-"""What servers hold that do nothing: memory at rest, memory of a connection that waits, and whether those who ask feel
-ten thousand who do not. Each server is started anew for it.
+"""Measures the memory of an idle server, the memory per idle connection, and the effect of 10,000 idle connections on
+latency. Each server is started fresh.
 """
 import resource
 import socket
@@ -12,38 +12,38 @@ import peers as servers
 MANY, SOME = 10_000, 1_000
 ROUNDS = 3
 SECONDS = 3
-ASKING = 8  # connections
-IDLE_SHARE, OTHER_FILES = 0.75, 3_000  # of the open files that are left beside these, Hansa lets so many connections have
+ACTIVE_CONNECTIONS = 8
+IDLE_SHARE, OTHER_FILES = 0.75, 3_000  # Hansa gives connections this share of the files beyond OTHER_FILES.
 
 
 NAME = 'memory at rest and of idle connections'
 
 
-def measure(folder, connections, say):
-    """A row for each server."""
+def measure(directory, connections, report_line):
+    """Returns one row per server."""
     connections = possible(connections)
     rows = []
     for number, start in enumerate(servers.starters()):
-        place = folder / f'idle-{number}'
+        place = directory / f'idle-{number}'
         place.mkdir()
         peer = start(place)
         try:
             rows.append(one(peer, place, connections))
         finally:
             peer.stop()
-        say(line(rows[-1]))
+        report_line(line(rows[-1]))
     return rows
 
 
 def possible(wanted):
-    """So many connections, or as many as the system's limit of open files allows a process here."""
+    """Returns `wanted`, or fewer connections if the limit of open files requires it."""
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     return min(wanted, int((hard - OTHER_FILES) * IDLE_SHARE))
 
 
-def one(peer, folder, connections):
-    """The figures of one server."""
+def one(peer, directory, connections):
+    """Returns the measurements of one server."""
     rest = peer.resident()
     if peer.pushes:
         config, layer = b'{}', b'a layer'
@@ -53,34 +53,34 @@ def one(peer, folder, connections):
         peer.push_manifest('bench/app', 'v1', body)
         path = '/v2/bench/app/manifests/v1'
     else:
-        (folder / 'www/manifest').write_bytes(b'x' * 1200)
+        (directory / 'www/manifest').write_bytes(b'x' * 1200)
         path = '/manifest'
     alone = latency(peer, path)
     before = peer.resident()
     waiting = []
     try:
         for _ in range(connections):
-            wire = socket.create_connection(('127.0.0.1', peer.port), 20)
-            wire.sendall(f'GET {path} HTTP/1.1\r\nHost: localhost\r\nAccept: {ht.OCI_MANIFEST}\r\n\r\n'.encode())
-            if b' 200 ' not in wire.recv(65536)[:20]:
+            sock = socket.create_connection(('127.0.0.1', peer.port), 20)
+            sock.sendall(f'GET {path} HTTP/1.1\r\nHost: localhost\r\nAccept: {ht.OCI_MANIFEST}\r\n\r\n'.encode())
+            if b' 200 ' not in sock.recv(65536)[:20]:
                 raise SystemExit(f'{peer.name} did not answer connection {len(waiting)}')
-            waiting.append(wire)
+            waiting.append(sock)
         each = (peer.resident() - before) / connections
         beside = latency(peer, path)
-        for wire in (waiting[0], waiting[-1]):  # the first and the last are served still
-            wire.sendall(f'GET {path} HTTP/1.1\r\nHost: localhost\r\nAccept: {ht.OCI_MANIFEST}\r\n\r\n'.encode())
-            if b' 200 ' not in wire.recv(65536)[:20]:
+        for sock in (waiting[0], waiting[-1]):  # Check that the first and the last connection still work.
+            sock.sendall(f'GET {path} HTTP/1.1\r\nHost: localhost\r\nAccept: {ht.OCI_MANIFEST}\r\n\r\n'.encode())
+            if b' 200 ' not in sock.recv(65536)[:20]:
                 raise SystemExit(f'{peer.name} has dropped an idle connection')
     finally:
-        for wire in waiting:
-            wire.close()
+        for sock in waiting:
+            sock.close()
     return {'server': peer.name, 'rest': rest / servers.MIB, 'connections': connections, 'each': each / 1024,
             'p99 alone': alone, 'p99 beside': beside}
 
 
 def latency(peer, path):
-    """p99 in milliseconds: the median of some runs."""
-    return statistics.median(loads.latencies(peer.url + path, ASKING, SECONDS)[1] for _ in range(ROUNDS))
+    """Returns the p99 latency in milliseconds, as the median of several runs."""
+    return statistics.median(loads.latencies(peer.url + path, ACTIVE_CONNECTIONS, SECONDS)[1] for _ in range(ROUNDS))
 
 
 BARS = {'rest': 20, 'each': 8}
@@ -88,16 +88,17 @@ BARS = {'rest': 20, 'each': 8}
 
 def line(row):
     return (f'{row["server"]}: {row["rest"]:.1f} MiB at rest, {row["each"]:.1f} KiB for each of {row["connections"]} idle '
-            f'connections; p99 {row["p99 alone"]:.2f} ms alone, {row["p99 beside"]:.2f} ms beside them')
+            f'connections; p99 {row["p99 alone"]:.2f} ms alone, {row["p99 beside"]:.2f} ms with them')
 
 
 def table(rows):
     if not rows:
         return ''
     text = f'''
-Started anew, then beside {rows[0]["connections"]} connections that asked once and wait; latency of a closed loop of {ASKING} connections.
+Each server is started fresh and then given {rows[0]["connections"]} connections that send one request and stay idle. Latency is
+measured with a closed loop of {ACTIVE_CONNECTIONS} connections.
 
-| server | memory at rest, MiB | of an idle connection, KiB | p99 alone, ms | p99 beside them, ms |
+| server | idle memory, MiB (target) | per idle connection, KiB (target) | p99 alone, ms | p99 with idle connections, ms |
 |---|---|---|---|---|
 '''
     for row in rows:

@@ -1,15 +1,12 @@
-"""The loads: each returns {'cpu': the server's CPU per unit of work, 'wall': what a client saw}."""
+"""Load generators. Most return {'cpu': the server's CPU time per unit of work, 'wall': the client's measurement}."""
 import json
-import pathlib
 import random
 import re
 import subprocess
-import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'tests/lib'))
-import hansa_testing as ht  # noqa: E402
+import hansa_testing as ht
 
 MIB = 1024 * 1024
 CONNECTIONS = 32
@@ -19,7 +16,7 @@ IMAGES, LAYERS, SMALL_LAYER = 20, 10, 4096
 
 
 def wrk(peer, path, seconds, script=None, connections=CONNECTIONS):
-    """Closed loop. `script`: lines of Lua. Microseconds of CPU for a request, requests per second."""
+    """Runs a closed loop with an optional Lua `script`. Returns CPU µs per request and requests per second."""
     command = ['wrk', '-t1', f'-c{connections}', f'-d{seconds}s', '--timeout', '30s', '-H', f'Accept: {ht.OCI_MANIFEST}']
     for name, value in peer.fields.items():
         command += ['-H', f'{name}: {value}']
@@ -33,17 +30,17 @@ def wrk(peer, path, seconds, script=None, connections=CONNECTIONS):
         cpu = peer.cpu() - before
     found = re.search(r'(\d+) requests in ([\d.]+)(s|m)', done.stdout)
     if not found or 'Non-2xx' in done.stdout or 'Socket errors' in done.stdout or int(found.group(1)) == 0:
-        raise SystemExit(f'{peer.name} did not answer {path} as it should:\n{done.stdout}{done.stderr}')
+        raise SystemExit(f'{peer.name} returned errors for {path}:\n{done.stdout}{done.stderr}')
     count = int(found.group(1))
     return {'cpu': cpu / count * 1e6, 'wall': count / seconds}
 
 
 def latencies(url, connections, seconds):
-    """Of a manifest's GETs in a closed loop: (median, p99) in milliseconds, requests per second."""
+    """Runs manifest GETs in a closed loop. Returns the median and p99 in milliseconds, and requests per second."""
     done = subprocess.run(['wrk', '-t1', f'-c{connections}', f'-d{seconds}s', '--latency', '-H', f'Accept: {ht.OCI_MANIFEST}', url],
                           capture_output=True, text=True)
     if done.returncode or 'Non-2xx' in done.stdout or 'Socket errors' in done.stdout:
-        raise SystemExit(f'a client that asks for {url} got errors:\n{done.stdout}{done.stderr}')
+        raise SystemExit(f'requests for {url} got errors:\n{done.stdout}{done.stderr}')
 
     def milliseconds(name):
         value, unit = re.search(rf'{name}%\s+([\d.]+)(us|ms|s)', done.stdout).groups()
@@ -52,67 +49,68 @@ def latencies(url, connections, seconds):
 
 
 def heads(peer, path, seconds):
-    """HEAD in rounds over as many connections (wrk waits for the body of an answer that has none)."""
+    """Sends HEAD requests in rounds. wrk cannot do this, because it waits for a response body."""
     lines = ''.join(f'{name}: {value}\r\n' for name, value in {'Accept': ht.OCI_MANIFEST, **peer.fields}.items())
-    asked = f'HEAD {path} HTTP/1.1\r\nHost: localhost\r\n{lines}\r\n'.encode()
-    wires = [peer.connect() for _ in range(CONNECTIONS)]
+    request = f'HEAD {path} HTTP/1.1\r\nHost: localhost\r\n{lines}\r\n'.encode()
+    sockets = [peer.connect() for _ in range(CONNECTIONS)]
     before, start, count = peer.cpu(), time.monotonic(), 0
     while time.monotonic() - start < seconds:
-        for wire in wires:
-            wire.sendall(asked)
-        for wire in wires:
-            if b' 200 ' not in wire.recv(65536)[:20]:
+        for sock in sockets:
+            sock.sendall(request)
+        for sock in sockets:
+            if b' 200 ' not in sock.recv(65536)[:20]:
                 raise SystemExit(f'{peer.name} did not answer HEAD {path}')
-        count += len(wires)
+        count += len(sockets)
     wall = time.monotonic() - start
-    for wire in wires:
-        wire.close()
+    for sock in sockets:
+        sock.close()
     return {'cpu': (peer.cpu() - before) / count * 1e6, 'wall': count / wall}
 
 
 def download(peer, path, seconds, size, part=None):
-    """A blob over one connection, whole or in parts, again and again. CPU seconds for a GB, MB/s. The first time does not
-    count: one server has it in the page cache from its push, another reads it from the disk."""
+    """Downloads a blob repeatedly on one connection, whole or in ranges. Returns CPU seconds per GB and MB/s.
+
+    The first download is not measured, because only some servers have the blob in the page cache after its push."""
     buffer = bytearray(SLICE)
     lines = ''.join(f'{name}: {value}\r\n' for name, value in peer.fields.items())
     ranges = [''] if part is None else [f'Range: bytes={at}-{at + part - 1}\r\n' for at in range(0, size - part + 1, part)]
 
-    def fetch(wire):
+    def fetch(sock):
         for ranged in ranges:
-            wire.sendall(f'GET {path} HTTP/1.1\r\nHost: localhost\r\n{lines}{ranged}\r\n'.encode())
-            receive(peer, wire, part or size, buffer, b' 206 ' if ranged else b' 200 ')
+            sock.sendall(f'GET {path} HTTP/1.1\r\nHost: localhost\r\n{lines}{ranged}\r\n'.encode())
+            receive(peer, sock, part or size, buffer, b' 206 ' if ranged else b' 200 ')
         return len(ranges) * (part or size)
 
-    with peer.connect() as wire:
-        fetch(wire)
+    with peer.connect() as sock:
+        fetch(sock)
         before, start, total = peer.cpu(), time.monotonic(), 0
         while time.monotonic() - start < seconds:
-            total += fetch(wire)
+            total += fetch(sock)
     wall = time.monotonic() - start
     return {'cpu': (peer.cpu() - before) / total * 1e9, 'wall': total / wall / 1e6}
 
 
-def receive(peer, wire, size, buffer, status):
-    got = wire.recv(65536)
+def receive(peer, sock, size, buffer, status):
+    got = sock.recv(65536)
     while b'\r\n\r\n' not in got:
-        got += wire.recv(65536)
+        got += sock.recv(65536)
     if status not in got[:20]:
         raise SystemExit(f'{peer.name} answered {got[:200]}')
     left = size - (len(got) - got.index(b'\r\n\r\n') - 4)
     while left > 0:
-        some = wire.recv_into(buffer, min(left, SLICE))
+        some = sock.recv_into(buffer, min(left, SLICE))
         if some == 0:
-            raise SystemExit(f'{peer.name} ended in the middle of a body')
+            raise SystemExit(f'{peer.name} closed the connection in the middle of a body')
         left -= some
 
 
 def fresh(size, count, seed):
-    """Bodies that no server has seen; made before the clock starts."""
+    """Returns bodies that no server has stored. Call it before the measurement starts."""
     return [random.Random(f'{seed} {number}').randbytes(size) for number in range(count)]
 
 
 def upload(peer, size, seed, chunk=None):
-    """Pushes of fresh blobs over one connection. CPU seconds for a GB, MB/s."""
+    """Pushes new blobs on one connection. Returns CPU seconds per GB and MB/s."""
     bodies = fresh(size, max(1, PUSH_BYTES // size), f'{peer.name} {seed}')
     session = peer.session()
     before, start = peer.cpu(), time.monotonic()
@@ -124,7 +122,7 @@ def upload(peer, size, seed, chunk=None):
 
 
 def post_blob(session, repository, data):
-    """A blob in one request, for pushers without a Peer: processes of their own."""
+    """Pushes a blob in one request. It serves child processes, which have no Peer."""
     path = f'/v2/{repository}/blobs/uploads/?digest={ht.sha256(data)}'
     session.request('POST', path, data, ht.OCTETS)
     answer = session.getresponse()
@@ -134,7 +132,7 @@ def post_blob(session, repository, data):
 
 
 def push_images(peer, seed, count=IMAGES, layers=LAYERS, size=SMALL_LAYER):
-    """Images of small layers, one after the other over one connection. CPU and wall milliseconds for an image."""
+    """Pushes images of small layers on one connection. Returns CPU and wall milliseconds per image."""
     images = [fresh(size, layers, f'{peer.name} image {seed} {number}') for number in range(count)]
     session = peer.session()
     before, start = peer.cpu(), time.monotonic()
@@ -149,7 +147,7 @@ def push_images(peer, seed, count=IMAGES, layers=LAYERS, size=SMALL_LAYER):
 
 
 def mounts(peer, seed, digests):
-    """Cross-mounts of known blobs into new repositories. CPU microseconds, mounts per second."""
+    """Mounts existing blobs into new repositories. Returns CPU µs per mount and mounts per second."""
     session = peer.session()
     before, start, count = peer.cpu(), time.monotonic(), 0
     for number in range(10):

@@ -1,7 +1,7 @@
-"""The servers that are compared: how each is started, what it serves under which path, what it costs.
+"""Starts the servers that are compared, sends requests to them and measures their resource use.
 
-Hansa runs in three ways at once (plain, with passwords and access control, with TLS), nginx plainly and with TLS.
-docker-registry and, where ZOT_BIN names a binary, zot are plain.
+Hansa runs in three configurations: plain, with passwords and access control, and with TLS. nginx runs plain and with
+TLS. docker-registry and zot (if ZOT_BIN is set) run plain.
 """
 import base64
 import http.client
@@ -12,11 +12,9 @@ import re
 import socket
 import ssl
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'tests/lib'))
-import hansa_testing as ht  # noqa: E402
+import hansa_testing as ht
 
 MIB = 1024 * 1024
 USER, PASSWORD = 'bench', 'a password'
@@ -24,7 +22,7 @@ START_SECONDS = 30
 
 
 def tree(pid):
-    """A process and its descendants."""
+    """Returns the ids of a process and its descendants."""
     found = [pid]
     for thread in pathlib.Path(f'/proc/{pid}/task').iterdir():
         for child in (thread / 'children').read_text().split():
@@ -33,7 +31,7 @@ def tree(pid):
 
 
 class Peer:
-    """A server under test: a process tree on a port. `pushes`: it takes blobs and manifests."""
+    """A server under test. `pushes` is true if it accepts blobs and manifests."""
 
     def __init__(self, name, port, command, pushes=True, tls=None, user=None, server=None):
         self.name, self.port, self.pushes, self.tls, self.paths, self.server = name, port, pushes, tls, {}, server
@@ -67,10 +65,10 @@ class Peer:
             self.process.kill()
             self.process.wait()
 
-    # ---- what it costs ----
+    # Resource use.
 
     def cpu(self):
-        """Seconds of CPU so far, of all its threads; a thread that ended is missing, so servers with a fixed number."""
+        """Returns the CPU seconds of all live threads. This is accurate only for a server whose threads do not exit."""
         total = 0
         for process in tree(self.process.pid):
             for thread in pathlib.Path(f'/proc/{process}/task').iterdir():
@@ -81,20 +79,20 @@ class Peer:
         return total / 1e9
 
     def resident(self):
-        """Bytes of memory; pages that a parent and its children share count for each."""
+        """Returns the resident bytes. Shared pages count once per process."""
         pages = sum(int(pathlib.Path(f'/proc/{p}/statm').read_text().split()[1]) for p in tree(self.process.pid))
         return pages * os.sysconf('SC_PAGE_SIZE')
 
-    # ---- talking to it ----
+    # Requests.
 
     def connect(self):
-        """A socket, with TLS where the server has it."""
-        wire = socket.create_connection(('127.0.0.1', self.port), 60)
-        wire.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return ssl_context(self.tls).wrap_socket(wire, server_hostname='localhost') if self.tls else wire
+        """Returns a connected socket, with TLS if the server uses it."""
+        sock = socket.create_connection(('127.0.0.1', self.port), 60)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return ssl_context(self.tls).wrap_socket(sock, server_hostname='localhost') if self.tls else sock
 
     def session(self):
-        """A kept connection for requests one after the other."""
+        """Returns a persistent connection for sequential requests."""
         if self.tls:
             return http.client.HTTPSConnection('localhost', self.port, timeout=120, context=ssl_context(self.tls))
         return http.client.HTTPConnection('127.0.0.1', self.port, timeout=120)
@@ -114,7 +112,7 @@ class Peer:
         return answer
 
     def push(self, repository, data, session=None, chunk=None):
-        """A blob: POST, then one PUT; or, with `chunk`, PATCHes of so many bytes and an empty PUT. Returns its digest."""
+        """Pushes a blob and returns its digest. Uses one PUT, or PATCH requests of `chunk` bytes and an empty PUT."""
         begun = self.done(self.request('POST', f'/v2/{repository}/blobs/uploads/', session=session), 202)
         place = path_of(begun.headers['Location'])
         digest, rest = ht.sha256(data), data
@@ -141,46 +139,47 @@ def ssl_context(tls):
     return ssl.create_default_context(cafile=str(tls.ca))
 
 
-def start_hansa(folder, name='hansa', tls=None, user=None, **options):
-    """`options` go to the configuration; `root`: an own data folder."""
-    config = {'log': {'level': 'error'}, 'http': {'limits': {'connectionsPerClient': 0}}}  # all clients are one here
+def start_hansa(directory, name='hansa', tls=None, user=None, **options):
+    """Starts Hansa. The option `root` selects a data directory, and the others are merged into the configuration."""
+    # All clients share an address.
+    config = {'log': {'level': 'error'}, 'http': {'limits': {'connectionsPerClient': 0}}}
     if user:
         policies = [{'users': [user], 'actions': ht.ALL_ACTIONS}]
         config['http']['accessControl'] = {'repositories': {'**': {'policies': policies}}}
     root = options.pop('root', None)
     ht.merge(config, options)
-    server = ht.Server(folder / name, tls=tls, users={user: PASSWORD} if user else None, config=config, root=root)
+    server = ht.Server(directory / name, tls=tls, users={user: PASSWORD} if user else None, config=config, root=root)
     server.start()
     return Peer(name, server.port, None, tls=tls, user=user, server=server)
 
 
-def start_registry(folder):
+def start_registry(directory):
     port = ht.free_port()
-    (folder / 'registry.yml').write_text(f'''version: 0.1
+    (directory / 'registry.yml').write_text(f'''version: 0.1
 log: {{level: error, accesslog: {{disabled: true}}}}
-storage: {{filesystem: {{rootdirectory: {folder}/registry}}, delete: {{enabled: true}}, cache: {{blobdescriptor: inmemory}}}}
+storage: {{filesystem: {{rootdirectory: {directory}/registry}}, delete: {{enabled: true}}, cache: {{blobdescriptor: inmemory}}}}
 http: {{addr: "127.0.0.1:{port}"}}
 ''')
-    return Peer('docker-registry', port, ['docker-registry', 'serve', folder / 'registry.yml'])
+    return Peer('docker-registry', port, ['docker-registry', 'serve', directory / 'registry.yml'])
 
 
-def start_zot(folder):
+def start_zot(directory):
     port = ht.free_port()
-    config = {'distSpecVersion': '1.1.1', 'storage': {'rootDirectory': str(folder / 'zot')},
+    config = {'distSpecVersion': '1.1.1', 'storage': {'rootDirectory': str(directory / 'zot')},
               'http': {'address': '127.0.0.1', 'port': str(port)}, 'log': {'level': 'error'}}
-    (folder / 'zot.json').write_text(json.dumps(config))
-    return Peer('zot', port, [os.environ['ZOT_BIN'], 'serve', folder / 'zot.json'])
+    (directory / 'zot.json').write_text(json.dumps(config))
+    return Peer('zot', port, [os.environ['ZOT_BIN'], 'serve', directory / 'zot.json'])
 
 
 def starters():
-    """Each server in its plain way; zot where there is one."""
+    """Returns the start function of each plain server, including zot if ZOT_BIN is set."""
     return [start_hansa, start_nginx, start_registry, *([start_zot] if 'ZOT_BIN' in os.environ else [])]
 
 
-def start_nginx(folder, name='nginx', tls=None):
-    """As fast as it can be set: sendfile, kept files, no log, a worker for each core."""
-    port, place = ht.free_port(), folder / name
-    www = folder / 'www'
+def start_nginx(directory, name='nginx', tls=None):
+    """Starts nginx tuned for speed, with sendfile, an open-file cache, no log and one worker per core."""
+    port, place = ht.free_port(), directory / name
+    www = directory / 'www'
     www.mkdir(exist_ok=True)
     place.mkdir()
     secure = f'ssl_certificate {tls.cert}; ssl_certificate_key {tls.key};' if tls else ''

@@ -1,4 +1,4 @@
-"""Charts as SVG files."""
+"""Draws the benchmark charts as SVG files."""
 import math
 import pathlib
 
@@ -6,9 +6,9 @@ WIDTH, HEIGHT, LEFT, BOTTOM, TOP = 640, 320, 64, 44, 40
 
 
 def chart(file, title, series, rate, least):
-    """What N nodes carry: bars, a line for what all links together could carry, and one for the bar.
+    """Draws throughput by number of nodes, with lines for the combined link rate and for the target.
 
-    `series`: {name: {nodes: Mbit/s}}. `rate`: Mbit/s of one link; `least`: the share of N links that is asked for."""
+    `series` is {name: {nodes: Mbit/s}}, `rate` is one link's Mbit/s, and `least` is the target fraction of N links."""
     sizes = sorted({nodes for figures in series.values() for nodes in figures})
     top = max(sizes) * rate * 1.05
     slot, colours, inks = (WIDTH - LEFT - 16) / len(sizes), ('#2f6f9f', '#9fc5e8'), ('#fff', '#222')
@@ -43,18 +43,18 @@ def chart(file, title, series, rate, least):
     pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))
 
 
-ROW, NAMES, LEAST, MOST = 26, 330, 1 / 32, 4  # ratios beyond are drawn at the edge
+ROW, NAMES, LEAST, MOST = 26, 330, 1 / 32, 4  # Ratios outside this range are drawn at the edge.
 
 
 def ratios(file, rows):
-    """A line for each case, a dot for each peer: Hansa's CPU by the peer's, on a logarithmic scale, with the bars."""
+    """Draws one row per case, with Hansa's CPU ratio to each server and its target on a logarithmic scale."""
     colours = {'nginx': '#2f8f4f', 'docker-registry': '#2f6f9f', 'zot': '#c07020'}
     width, height = 900, TOP + ROW * len(rows) + BOTTOM
 
     def x(ratio):
         share = math.log(min(max(ratio, LEAST), MOST) / LEAST) / math.log(MOST / LEAST)
         return NAMES + share * (width - NAMES - 24)
-    title = 'CPU of Hansa, by that of others for the same work'
+    title = 'CPU time of Hansa relative to other servers'
     out = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-family="sans-serif" font-size="12" role="img">',
            f'<title>{title}</title>', f'<rect width="{width}" height="{height}" fill="#fff"/>',
            f'<text x="16" y="22" font-size="14" fill="#222">{title}</text>']
@@ -75,5 +75,5 @@ def ratios(file, rows):
                        f'<title>{row["case"]}: {ratio["cpu"]:.2f} of {column}</title></circle>')
     legend = '  '.join(f'<tspan fill="{colour}">&#9679;</tspan> {name}' for name, colour in colours.items()
                        if any(name in row['ratios'] for row in rows))
-    out.append(f'<text x="16" y="{height - 8}" fill="#222">Of {legend}; a line of the same colour: the most that is promised</text>')
+    out.append(f'<text x="16" y="{height - 8}" fill="#222">Relative to {legend}; a line of the same colour marks the target</text>')
     pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))

@@ -1,13 +1,12 @@
-"""What the benchmarks share: a table that is printed, and with --write put under its heading in docs/benchmarks.md."""
+"""Prints a benchmark's table and, with --write, replaces its section in docs/benchmarks.md."""
 import argparse
 import pathlib
 import shutil
 import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'tests/lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
+import cluster_testing as ct
+import hansa_testing as ht
 
 DOCS = ht.ROOT / 'docs'
 
@@ -24,17 +23,17 @@ def write(text, heading):
 
 
 def run(description, heading, measure):
-    """`measure(folder)` gives the table; the folder is there for it alone."""
+    """Runs a benchmark. `measure(directory)` gets a temporary directory and returns the table."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--write', action='store_true', help='put the table into docs/benchmarks.md')
+    parser.add_argument('--write', action='store_true', help='update the table in docs/benchmarks.md')
     options = parser.parse_args()
-    folder = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
+    directory = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
     try:
-        text = measure(folder)
-    except ct.tool.Problem as problem:
+        text = measure(directory)
+    except ct.tool.ClusterError as problem:
         sys.exit(f'{sys.argv[0]}: {problem}')
     finally:
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)
     print(text)
     if options.write:
         write(text, heading)

@@ -1,8 +1,7 @@
-"""Whether costs stay flat as a registry grows: starts, pushes and lists with a million tags, memory under load, and how
-the cost of collecting grows with what is to be collected. Hansa is compared with itself; each figure has its bar.
+"""Measures how costs grow with a registry: startup, pushes, lists and memory with a million tags, and garbage collection.
 
-The sets are made by the server itself under eatmydata (a set is data that nobody loses anything with), pushed by wrk,
-and kept in $HANSA_BENCH_SETS (~/.cache/hansa/bench-sets) until a server cannot start on them.
+The server itself builds the data sets from wrk's pushes, under eatmydata because they need no durability. They are
+cached in $HANSA_BENCH_SETS (~/.cache/hansa/bench-sets). Delete them if a server can no longer start on them.
 """
 import contextlib
 import http.client
@@ -18,11 +17,10 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'tests/lib'))
-import hansa_testing as ht  # noqa: E402
-import loads  # noqa: E402
-import peers as servers  # noqa: E402
-import report  # noqa: E402
+import hansa_testing as ht
+import loads
+import peers as servers
+import report
 
 SETS = pathlib.Path(os.environ.get('HANSA_BENCH_SETS', pathlib.Path.home() / '.cache/hansa/bench-sets'))
 LARGE, SMALL = 'bulk/large', 'bulk/small'
@@ -30,10 +28,10 @@ PAGE = 100
 ROUNDS = 3
 SECONDS = 3
 PUSHES = 300
-SET_SECONDS = 3600  # the longest that a set may take
+SET_SECONDS = 3600  # The timeout for building a data set.
 ORPHANS = (10_000, 100_000)
-ORPHAN_SECONDS = 900  # the longest that a collection of them may take before the run is given up
-HEADING = '## As it grows'
+ORPHAN_SECONDS = 900  # The timeout for collecting the unreferenced blobs.
+HEADING = '## Scaling with registry size'
 IDLE = {'log': {'level': 'error'}, 'storage': {'gc': False}}
 COLLECTING = {'log': {'level': 'error'}, 'storage': {'gc': True, 'gcDelay': '4s', 'gcInterval': '1s'}}
 
@@ -43,10 +41,10 @@ def tag(number):
 
 
 def put_script(repository, count):
-    """Manifests that differ, each under a tag of its own."""
+    """Returns a wrk script that pushes distinct manifests, each with its own tag."""
     config, layer = b'{}', b'a layer'
     head, rest = loads.manifest(config, [layer], annotations={'number': '@'}).decode().split('@')
-    return f'''local n, answered = -2, 0  -- wrk asks once for nothing
+    return f'''local n, answered = -2, 0  -- wrk calls request() once without sending it
 response = function(status)
   if status == 200 then return end
   if status ~= 201 then os.exit(1) end
@@ -63,9 +61,9 @@ end
 
 
 @contextlib.contextmanager
-def unsynced(folder, root=None):
-    """A server that syncs nothing, collects nothing, and is stopped at the end: it makes data, no figures."""
-    server = ht.Server(folder, config=IDLE, root=root)
+def unsynced(directory, root=None):
+    """Runs a server without syncs or garbage collection, for building data rather than for measuring."""
+    server = ht.Server(directory, config=IDLE, root=root)
     server.config_file.write_text(json.dumps(server.config))
     server.process = subprocess.Popen(['eatmydata', str(ht.BINARY), 'serve', str(server.config_file)], stdout=subprocess.DEVNULL,
                                       stderr=subprocess.DEVNULL)
@@ -77,53 +75,53 @@ def unsynced(folder, root=None):
         server.stop(signal.SIGKILL)
 
 
-def made_set(count, folder):
-    """A data folder with one repository of so many tags and another of a hundred; made once, then copied by nobody."""
+def data_set(count, directory):
+    """Returns a cached data directory with one repository of `count` tags and one of a hundred."""
     place = SETS / str(count)
     if place.exists():
         return place
     part = SETS / f'{count}.part'
     shutil.rmtree(part, ignore_errors=True)
     part.mkdir(parents=True)
-    print(f'making a set of {count} manifests in {place}', file=sys.stderr, flush=True)
-    with unsynced(folder / f'make-{count}', root=part) as server:
+    print(f'building a data set of {count} manifests in {place}', file=sys.stderr, flush=True)
+    with unsynced(directory / f'make-{count}', root=part) as server:
         for repository, tags in ((SMALL, PAGE), (LARGE, count)):
             for blob in (b'{}', b'a layer'):
                 server.push_blob(repository, blob)
-            script = folder / 'put.lua'
+            script = directory / 'put.lua'
             script.write_text(put_script(repository, tags))
             subprocess.run(['wrk', '-t1', '-c16', f'-d{SET_SECONDS}s', '--timeout', '60s', '-s', str(script), f'http://127.0.0.1:{server.port}/'],
                            capture_output=True, text=True, check=True)
             last = server.request('GET', f'/v2/{repository}/manifests/{tag(tags - 1)}')
             if last.status != 200:
-                raise SystemExit(f'the set was not made: {last.status} {last.body[:200]}')
+                raise SystemExit(f'failed to build the data set: {last.status} {last.body[:200]}')
     subprocess.run(['sync', '-f', str(part)], check=True)
     part.rename(place)
     return place
 
 
-def started(root, folder, config, name='scale'):
-    """(the server, seconds until it was ready)"""
+def started(root, directory, config, name='scale'):
+    """Returns the server and the seconds until it was ready."""
     begun = time.monotonic()
-    peer = servers.start_hansa(folder, name, root=root, **config)
+    peer = servers.start_hansa(directory, name, root=root, **config)
     return peer, time.monotonic() - begun
 
 
-def start_up(counts, folder):
+def start_up(counts, directory):
     rows = []
     for count in counts:
-        root, seconds = made_set(count, folder), []
+        root, seconds = data_set(count, directory), []
         for number in range(ROUNDS):
-            peer, taken = started(root, folder, IDLE, f'start-{count}-{number}')
+            peer, taken = started(root, directory, IDLE, f'start-{count}-{number}')
             peer.stop()
             seconds.append(taken)
-        rows.append((f'ready with {count:,} manifests, s', f'{statistics.median(seconds):.2f}', '1' if count == max(counts) else ''))
+        rows.append((f'startup with {count:,} manifests, s', f'{statistics.median(seconds):.2f}', '1' if count == max(counts) else ''))
     return rows
 
 
-def with_many(count, folder):
-    """Pages, pushes and memory of a server that holds the set."""
-    peer, _ = started(made_set(count, folder), folder, IDLE, 'many')
+def measure_large_set(count, directory):
+    """Measures list pages, pushes and memory on a server with the data set."""
+    peer, _ = started(data_set(count, directory), directory, IDLE, 'many')
     try:
         pages = {name: [] for name in (SMALL, LARGE)}
         for _ in range(ROUNDS):
@@ -140,12 +138,12 @@ def with_many(count, folder):
         peer.stop()
     small, large = statistics.median(pages[SMALL]), statistics.median(pages[LARGE])
     empty, full = ({key: statistics.median(value[key] for value in pushes[name]) for key in ('cpu', 'wall')} for name in pushes)
-    return [(f'a page of {PAGE} tags of {PAGE}, of {count:,}: CPU µs', f'{small:.1f}, {large:.1f}: {large / small:.2f}x', '1.5x'),
-            (f'push of a manifest into an empty repository, into {count:,} tags: CPU ms',
+    return [(f'a page of {PAGE} tags out of {PAGE} and out of {count:,}, CPU µs', f'{small:.1f}, {large:.1f}: {large / small:.2f}x', '1.5x'),
+            (f'manifest push into an empty repository and into one with {count:,} tags, CPU ms',
              f'{empty["cpu"]:.2f}, {full["cpu"]:.2f}: {full["cpu"] / empty["cpu"]:.2f}x', '1.2x'),
-            ('the same, time a push takes, ms', f'{empty["wall"]:.2f}, {full["wall"]:.2f}: {full["wall"] / empty["wall"]:.2f}x', ''),
-            (f'GET of any of {count:,} tags at random, CPU µs', f'{reading:.1f}', ''),
-            ('most memory in all of that, MiB', f'{memory:.0f}', '200')]
+            ('the same, latency in ms', f'{empty["wall"]:.2f}, {full["wall"]:.2f}: {full["wall"] / empty["wall"]:.2f}x', ''),
+            (f'random GET among {count:,} tags, CPU µs', f'{reading:.1f}', ''),
+            ('peak memory, MiB', f'{memory:.0f}', '200')]
 
 
 def push_manifests(peer, repository, number):
@@ -182,11 +180,11 @@ def push_orphans(port, name, begin, end):
         loads.post_blob(session, 'orphans/app', f'orphan {name} {number}'.encode())
 
 
-def collection(folder):
-    """CPU seconds that the server takes from the last push of so many blobs that nothing names until all are gone."""
+def collection(directory):
+    """Measures the CPU seconds that the server needs to collect each number of unreferenced blobs."""
     cost = []
     for count in ORPHANS:
-        place = folder / f'orphans-{count}'
+        place = directory / f'orphans-{count}'
         place.mkdir()
         with unsynced(place) as server:
             cores = os.cpu_count() or 1
@@ -198,7 +196,7 @@ def collection(folder):
             for pusher in pushers:
                 pusher.join()
             if any(pusher.exitcode for pusher in pushers):
-                raise SystemExit('not all orphans were taken')
+                raise SystemExit('failed to push all unreferenced blobs')
         peer, _ = started(server.root, place, COLLECTING, 'collect')
         try:
             before, begun = peer.cpu(), time.monotonic()
@@ -212,24 +210,24 @@ def collection(folder):
             shutil.rmtree(place, ignore_errors=True)
     exponent = math.log(cost[1] / cost[0]) / math.log(ORPHANS[1] / ORPHANS[0])
     shown = ', '.join(f'{cpu:.2f}' for cpu in cost)
-    return [(f'collection of {ORPHANS[0]:,} and {ORPHANS[1]:,} blobs that nothing names, CPU s', f'{shown}: exponent {exponent:.2f}', '1.1')]
+    return [(f'collection of {ORPHANS[0]:,} and {ORPHANS[1]:,} unreferenced blobs, CPU s', f'{shown}: exponent {exponent:.2f}', '1.1')]
 
 
 def blobs_left(root):
     return sum(not name.endswith('.crc') for _, _, names in os.walk(root / 'blobs') for name in names)
 
 
-def table(folder, counts):
-    rows = start_up(counts, folder)
+def table(directory, counts):
+    rows = start_up(counts, directory)
     print('\n'.join(' | '.join(row) for row in rows), flush=True)
-    more = with_many(max(counts), folder)
+    more = measure_large_set(max(counts), directory)
     print('\n'.join(' | '.join(row) for row in more), flush=True)
-    rows += more + collection(folder)
+    rows += more + collection(directory)
     text = f'''{HEADING}
 
-`./dev bench scale`: one node beside itself; medians of {ROUNDS} rounds.
+`./dev bench scale` compares one node with itself at different sizes. Results are medians of {ROUNDS} rounds.
 
-| what | figure | bar |
+| measurement | result | target |
 |---|---|---|
 '''
     return text + ''.join(f'| {what} | {figure} | {bar} |\n' for what, figure, bar in rows)
@@ -237,4 +235,4 @@ def table(folder, counts):
 
 if __name__ == '__main__':
     counts = [int(text) for text in os.environ.get('HANSA_BENCH_COUNTS', '100000,1000000').split(',')]
-    report.run(__doc__, HEADING, lambda folder: table(folder, counts))
+    report.run(__doc__, HEADING, lambda directory: table(directory, counts))

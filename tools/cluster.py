@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
-"""A cluster of Hansa nodes with managed etcd on loopback: ./dev cluster up | down | status | kill ID | start ID.
+"""Runs a local Hansa cluster with managed etcd: ./dev cluster up | down | status | kill ID | start ID.
 
-Everything of it lies in one folder: cluster.json (who runs where), node1/ node2/ ... with each node's configuration, log
-and data. ID is a node's id as in the output, or its number (1, 2, ...). HANSA_BINARY and HANSA_ETCD name other programs.
-A managed etcd outlives its Hansa by design; `down` stops both.
+All state is in one directory. cluster.json lists the nodes and their ports, and node1/, node2/, ... contain each node's
+configuration, log and data. ID is a node id or a node number (1, 2, ...). HANSA_BINARY and HANSA_ETCD override the
+programs to run. A managed etcd keeps running when its node exits, so `down` stops both.
 """
 import argparse
+import functools
 import http.client
+import itertools
 import json
 import os
 import pathlib
@@ -21,18 +23,19 @@ import time
 import urllib.parse
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-START_SECONDS = 120  # until every node is ready and a member; fsyncs of a busy machine included
+START_SECONDS = 120  # for all nodes to be ready and join; allows for slow fsyncs on a busy machine
 STOP_SECONDS = 60
 VOTERS = 3
-# Below the range that systems give to outgoing connections, so that a stopped node's ports stay free.
-LOWEST_PORT, HIGHEST_PORT = 15000, 31000
+# The default range is below the ports of outgoing connections, so the ports of a stopped node stay free.
+# HANSA_PORT_RANGE=FIRST-LAST overrides it; each test worker has its own range (tests/conftest.py).
+DEFAULT_PORT_RANGE = '15000-30999'
 
 
-class Problem(Exception):
-    """What a person can do something about; its text says what."""
+class ClusterError(Exception):
+    """An error that the user can fix. The message explains how."""
 
 
-def default_folder():
+def default_directory():
     state = os.environ.get('XDG_STATE_HOME') or pathlib.Path.home() / '.local/state'
     return pathlib.Path(state) / 'hansa' / 'dev-cluster'
 
@@ -40,17 +43,27 @@ def default_folder():
 def binaries():
     hansa = pathlib.Path(os.environ.get('HANSA_BINARY') or ROOT / 'build/release/hansa')
     if not os.access(hansa, os.X_OK):
-        raise Problem(f'{hansa} is not there; ./dev build makes it (HANSA_BINARY names another)')
+        raise ClusterError(f'{hansa} not found; run ./dev build or set HANSA_BINARY')
     etcd = os.environ.get('HANSA_ETCD') or shutil.which('etcd', path=f'{os.environ.get("PATH", "")}:/usr/bin')
     if not etcd or not os.access(etcd, os.X_OK):
-        raise Problem(f'{etcd or "etcd"} is not there; apt-get install etcd-server, or let HANSA_ETCD name one')
-    return hansa.resolve(), pathlib.Path(etcd).absolute()  # a link stays one: whoever made it may take it away
+        raise ClusterError(f'{etcd or "etcd"} not found; run apt-get install etcd-server or set HANSA_ETCD')
+    # Do not resolve an etcd symlink: tests remove it to keep etcd from restarting.
+    return hansa.resolve(), pathlib.Path(etcd).absolute()
+
+
+@functools.cache
+def port_candidates(port_range):
+    """Returns an endless iterator over every second port of the range, so that port + 1 is never handed out."""
+    first, last = map(int, port_range.split('-'))
+    ports = list(range(first, last, 2))
+    random.SystemRandom().shuffle(ports)
+    return itertools.cycle(ports)
 
 
 def free_ports(count):
-    ports, source = set(), random.SystemRandom()
-    for _ in range(10_000):
-        port = source.randint(LOWEST_PORT, HIGHEST_PORT)
+    """Returns unused ports. A process gets the same port again only after it has gone through the whole range."""
+    port_range, ports = os.environ.get('HANSA_PORT_RANGE') or DEFAULT_PORT_RANGE, set()
+    for port in itertools.islice(port_candidates(port_range), 10_000):
         try:
             with socket.socket() as probe:
                 probe.bind(('127.0.0.1', port))
@@ -59,11 +72,11 @@ def free_ports(count):
             continue
         if len(ports) == count:
             return list(ports)
-    raise Problem(f'no {count} free ports between {LOWEST_PORT} and {HIGHEST_PORT}')
+    raise ClusterError(f'fewer than {count} ports are free in the range {port_range}')
 
 
 def command_line(pid):
-    """Of a living process; [] for one that is gone or a zombie."""
+    """Returns the arguments of a process, or [] if it has exited or is a zombie."""
     try:
         state = pathlib.Path(f'/proc/{pid}/stat').read_text().rsplit(')', 1)[1].split()[0]
         words = pathlib.Path(f'/proc/{pid}/cmdline').read_bytes().split(b'\0')
@@ -72,7 +85,7 @@ def command_line(pid):
     return [] if state in 'ZX' else [word.decode(errors='replace') for word in words if word]
 
 
-def living():
+def running_processes():
     for entry in os.listdir('/proc'):
         if entry.isdigit() and (words := command_line(entry)):
             yield int(entry), words
@@ -88,13 +101,13 @@ def wait_until(condition, seconds, pause=0.05):
 
 
 def get(url, timeout=5.0):
-    """(status, body) of a GET; (0, reason) when nobody answers."""
+    """Sends a GET and returns (status, body), or (0, error text) if there is no response."""
     parts = urllib.parse.urlsplit(url)
     connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=timeout)
     try:
         connection.request('GET', parts.path)
-        answer = connection.getresponse()
-        return answer.status, answer.read()
+        response = connection.getresponse()
+        return response.status, response.read()
     except (OSError, http.client.HTTPException) as error:
         return 0, str(error).encode()
     finally:
@@ -102,12 +115,12 @@ def get(url, timeout=5.0):
 
 
 class Node:
-    """One node: its folder, its ports, its processes."""
+    """The directory, ports and processes of one node."""
 
-    def __init__(self, folder, number, ports, etcd, extra=None):
-        self.number, self.folder = number, folder / f'node{number}'
+    def __init__(self, directory, number, ports, etcd, extra=None):
+        self.number, self.directory = number, directory / f'node{number}'
         self.ports, self.etcd_binary, self.extra = dict(ports), str(etcd), extra or {}
-        self.data, self.config, self.log = self.folder / 'data', self.folder / 'hansa.json', self.folder / 'hansa.log'
+        self.data, self.config, self.log = self.directory / 'data', self.directory / 'hansa.json', self.directory / 'hansa.log'
         self.url, self.child = f'http://127.0.0.1:{self.ports["http"]}', None
         self.etcd_host = '127.0.0.1'
 
@@ -131,22 +144,22 @@ class Node:
                         'metadata': {'managed': {'binary': self.etcd_binary, 'clientPort': self.ports['etcd'],
                                                  'peerPort': self.ports['etcd_peer']}}}}
         merge(config, self.extra)
-        self.folder.mkdir(parents=True, exist_ok=True)
+        self.directory.mkdir(parents=True, exist_ok=True)
         self.config.write_text(json.dumps(config, indent=1) + '\n')
 
-    # --- processes, found by what they were started with: a number in a file may be somebody else's by now ---
+    # --- processes (found by command line, because a saved pid may have been reused) ---
 
     @property
     def pid(self):
-        """Of the node's `hansa serve`; None when it does not run."""
+        """The pid of the node's `hansa serve`, or None if it is not running."""
         if self.child and self.child.poll() is None:
             return self.child.pid
-        return next((pid for pid, words in living() if 'serve' in words and str(self.config) in words), None)
+        return next((pid for pid, words in running_processes() if 'serve' in words and str(self.config) in words), None)
 
     @property
     def etcd_pid(self):
-        """Of the etcd that the node keeps."""
-        for pid, words in living():
+        """The pid of the node's managed etcd, or None if it is not running."""
+        for pid, words in running_processes():
             if pathlib.Path(words[0]).name.startswith('etcd') and any(self.is_inside(word) for word in words[1:]):
                 return pid
         return None
@@ -157,14 +170,14 @@ class Node:
 
     def start(self, hansa, join=None):
         if self.pid:
-            raise Problem(f'node {self.id} runs already, process {self.pid}')
+            raise ClusterError(f'node {self.id} is already running as process {self.pid}')
         with socket.socket() as probe:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             try:
                 probe.bind(('127.0.0.1', self.ports['http']))
             except OSError as error:
-                raise Problem(f'node {self.id} needs port {self.ports["http"]}: {error.strerror}; who has it: '
-                              f'ss -ltnp') from None
+                raise ClusterError(f'node {self.id} needs port {self.ports["http"]}: {error.strerror}; '
+                              f'run ss -ltnp to find the process that uses it') from None
         is_member = (self.data / 'cluster' / 'cluster.json').exists()
         joining = ['--join', join] if join and not is_member else []
         with open(self.log, 'ab') as log:
@@ -173,11 +186,11 @@ class Node:
 
     def is_ready(self):
         if self.child and self.child.poll() is not None:
-            raise Problem(f'node {self.id} ended with {self.child.returncode}:\n{self.log_tail()}')
+            raise ClusterError(f'node {self.id} exited with status {self.child.returncode}:\n{self.log_tail()}')
         return get(self.url + '/readyz')[0] == 200
 
     def members(self):
-        """What the node says about its cluster; [] when it says nothing."""
+        """Returns the members in the node's cluster status, or [] if the request fails."""
         status, body = get(self.url + '/v2/_hansa/cluster')
         return json.loads(body).get('members', []) if status == 200 else []
 
@@ -186,7 +199,7 @@ class Node:
         return '\n'.join(text.splitlines()[-lines:])
 
     def wait_end(self, pid, seconds):
-        """Whether the process has ended; a child of ours is reaped."""
+        """Waits for the process to exit and returns whether it did. Reaps it if it is a child process."""
         def ended():
             if self.child and self.child.pid == pid:
                 return self.child.poll() is not None
@@ -194,33 +207,33 @@ class Node:
         return wait_until(ended, seconds)
 
     def etcd_request(self, method, path, body=None, timeout=5.0):
-        """A request to this node's etcd, with the member's own certificate; OSError unless it answers 200."""
-        folder = self.data / 'cluster'
-        context = ssl.create_default_context(cafile=str(folder / 'ca.crt'))
+        """Sends a request to the node's etcd with the node's certificate. Raises OSError unless the status is 200."""
+        directory = self.data / 'cluster'
+        context = ssl.create_default_context(cafile=str(directory / 'ca.crt'))
         context.check_hostname = False
-        context.load_cert_chain(folder / 'node.crt', folder / 'node.key')
+        context.load_cert_chain(directory / 'node.crt', directory / 'node.key')
         connection = http.client.HTTPSConnection(self.etcd_host, self.ports['etcd'], timeout=timeout, context=context)
-        return etcd_answer(connection, method, path, body)
+        return etcd_response(connection, method, path, body)
 
     def etcd_call(self, path, request, timeout=5.0):
-        """A call over its JSON gateway."""
+        """Calls etcd's JSON gateway and returns the decoded response."""
         return json.loads(self.etcd_request('POST', path, json.dumps(request), timeout))
 
     def etcd_metrics(self):
         return self.etcd_request('GET', '/metrics').decode()
 
 
-def etcd_answer(connection, method, path, body):
+def etcd_response(connection, method, path, body):
     try:
         connection.request(method, path, body)
-        answer = connection.getresponse()
-        text = answer.read()
+        response = connection.getresponse()
+        text = response.read()
     except http.client.HTTPException as error:
-        raise OSError(f'etcd broke off its answer to {path}: {error}') from error
+        raise OSError(f'incomplete response from etcd for {path}: {error}') from error
     finally:
         connection.close()
-    if answer.status != 200:
-        raise OSError(f'etcd answered {answer.status} to {path}: {text[:300]!r}')
+    if response.status != 200:
+        raise OSError(f'etcd returned {response.status} for {path}: {text[:300]!r}')
     return text
 
 
@@ -233,23 +246,23 @@ def merge(base, extra):
 
 
 class Cluster:
-    """N nodes in one folder. Its state is in cluster.json, so that a later command finds it."""
+    """The nodes in one directory. Their state is saved in cluster.json for later commands."""
 
-    def __init__(self, folder, say=lambda text: None):
-        self.folder, self.say = pathlib.Path(folder).absolute(), say
-        self.state, self.nodes, self.join_url = self.folder / 'cluster.json', [], None
+    def __init__(self, directory, report=lambda text: None):
+        self.directory, self.report = pathlib.Path(directory).absolute(), report
+        self.state, self.nodes, self.join_url = self.directory / 'cluster.json', [], None
 
     @classmethod
-    def load(cls, folder, say=lambda text: None):
-        cluster = cls(folder, say)
+    def load(cls, directory, report=lambda text: None):
+        cluster = cls(directory, report)
         try:
             state = json.loads(cluster.state.read_text())
         except FileNotFoundError:
-            raise Problem(f'no cluster in {cluster.folder}; ./dev cluster up --dir {cluster.folder} makes one') from None
+            raise ClusterError(f'no cluster in {cluster.directory}; run ./dev cluster up --dir {cluster.directory}') from None
         except ValueError as error:
-            raise Problem(f'{cluster.state} is damaged ({error}); remove {cluster.folder} if nothing of it runs') from None
+            raise ClusterError(f'{cluster.state} is corrupt ({error}); stop the nodes and remove {cluster.directory}') from None
         cluster.join_url = state['join']
-        cluster.nodes = [Node(cluster.folder, n['number'], n['ports'], n['etcd']) for n in state['nodes']]
+        cluster.nodes = [Node(cluster.directory, n['number'], n['ports'], n['etcd']) for n in state['nodes']]
         return cluster
 
     def save(self):
@@ -262,34 +275,34 @@ class Cluster:
         for node in self.nodes:
             if name in (node.id, str(node.number), f'node{node.number}'):
                 return node
-        raise Problem(f'no node {name}; there are {", ".join(f"{n.number} ({n.id})" for n in self.nodes)}')
+        raise ClusterError(f'no node {name}; the nodes are {", ".join(f"{n.number} ({n.id})" for n in self.nodes)}')
 
     # --- up ---
 
     def prepare(self, count, extra=None, node_class=Node):
-        """Makes the folder and the configurations; starts nothing."""
+        """Creates the directory and the configuration files without starting any process."""
         binaries()
         if not 1 <= count <= 9:
-            raise Problem(f'--nodes {count}: it must be from 1 to 9')
-        if self.folder.exists() and any(self.folder.iterdir()):
-            raise Problem(f'{self.folder} holds something that is no cluster; name another --dir, or remove it')
-        self.folder.mkdir(parents=True, exist_ok=True)
+            raise ClusterError(f'--nodes must be between 1 and 9, not {count}')
+        if self.directory.exists() and any(self.directory.iterdir()):
+            raise ClusterError(f'{self.directory} is not empty and contains no cluster; remove it or choose another --dir')
+        self.directory.mkdir(parents=True, exist_ok=True)
         for _ in range(count):
             self.add(node_class, extra)
 
     def add(self, node_class=Node, extra=None):
-        """Prepares one more node; starts nothing."""
+        """Configures one more node without starting it."""
         number = len(self.nodes) + 1
-        taken = {port for node in self.nodes for port in node.ports.values()}  # of nodes that do not run yet
+        taken = {port for node in self.nodes for port in node.ports.values()}  # may not be bound yet
         free = [port for port in free_ports(4 + len(taken)) if port not in taken]
         names = dict(zip(('http', 'peer', 'etcd', 'etcd_peer'), free))
-        node = node_class(self.folder, number, names, binaries()[1], extra)
+        node = node_class(self.directory, number, names, binaries()[1], extra)
         node.write_config()
         self.nodes.append(node)
         return node
 
-    def found(self):
-        """`hansa cluster init` on the first node; keeps the join URL."""
+    def init_cluster(self):
+        """Runs `hansa cluster init` on the first node and records the join URL."""
         hansa, _ = binaries()
         node = self.nodes[0]
         done = subprocess.run([str(hansa), 'cluster', 'init', str(node.config)], capture_output=True, text=True,
@@ -297,17 +310,20 @@ class Cluster:
         words = done.stdout.split()
         self.join_url = next((word for word in words if word.startswith('hansa://')), None)
         if done.returncode or not self.join_url:
-            raise Problem(f'hansa cluster init failed:\n{done.stdout}{done.stderr}')
+            raise ClusterError(f'hansa cluster init failed:\n{done.stdout}{done.stderr}')
 
-    def up(self, found=True):
-        """Starts what is prepared and waits until all nodes are ready and members. `found`: unless that was done."""
+    def up(self, bootstrap=True):
+        """Starts the prepared nodes and waits until all are ready and have joined.
+
+        With `bootstrap`, first initializes the cluster unless it already has a join URL.
+        """
         hansa, _ = binaries()
-        if found and not self.join_url:
-            self.say(f'founding a cluster in {self.folder}')
-            self.found()
+        if bootstrap and not self.join_url:
+            self.report(f'bootstrapping a cluster in {self.directory}')
+            self.init_cluster()
         self.save()
         for node in self.nodes:
-            self.say(f'starting node {node.number} at {node.url}')
+            self.report(f'starting node {node.number} at {node.url}')
             node.start(hansa, None if node.number == 1 else self.join_url)
         self.wait_ready()
         self.save()
@@ -316,13 +332,13 @@ class Cluster:
         end = time.monotonic() + seconds
         for node in self.nodes:
             if not wait_until(node.is_ready, max(0.0, end - time.monotonic())):
-                raise Problem(f'node {node.number} was not ready within {seconds} s:\n{node.log_tail()}')
+                raise ClusterError(f'node {node.number} was not ready within {seconds} s:\n{node.log_tail()}')
         for node in self.nodes:
             if not wait_until(lambda n=node: self.sees_all(n), max(0.0, end - time.monotonic())):
-                raise Problem(f'node {node.number} does not see {len(self.nodes)} living members within {seconds} s but '
+                raise ClusterError(f'node {node.number} did not see {len(self.nodes)} live members within {seconds} s; it sees '
                               f'{json.dumps(node.members())}:\n{node.log_tail()}')
         if not wait_until(self.has_voters, max(0.0, end - time.monotonic()), 0.2):
-            raise Problem(f'etcd does not have {min(VOTERS, len(self.nodes))} voters within {seconds} s:\n' +
+            raise ClusterError(f'etcd does not have {min(VOTERS, len(self.nodes))} voters within {seconds} s:\n' +
                           '\n'.join(node.log_tail() for node in self.nodes))
 
     def sees_all(self, node):
@@ -333,7 +349,7 @@ class Cluster:
         return len(self.voters()) >= min(VOTERS, len(self.nodes))
 
     def voters(self):
-        """etcd's voting members that have started, as its first answering member lists them."""
+        """Returns the etcd voters that have started, as listed by the first member that responds."""
         for node in self.nodes:
             try:
                 members = node.etcd_call('/v3/cluster/member/list', {})['members']
@@ -345,7 +361,7 @@ class Cluster:
     # --- down ---
 
     def processes(self):
-        """[(what, pid)] of everything of this cluster that runs."""
+        """Returns [(description, pid)] for the running processes of this cluster."""
         found = []
         for node in self.nodes:
             found += [(f'hansa of node {node.number}', node.pid)] if node.pid else []
@@ -353,40 +369,40 @@ class Cluster:
         return found
 
     def down(self):
-        """Hansa first, then etcd. Raises what did not end by itself (it is killed all the same)."""
+        """Stops the nodes, then their etcds. If a process ignores SIGTERM, kills it and raises ClusterError."""
         stuck = []
-        for ask in (lambda n: n.pid, lambda n: n.etcd_pid):
-            pids = [(node, pid) for node in self.nodes if (pid := ask(node))]
+        for pid_of in (lambda n: n.pid, lambda n: n.etcd_pid):
+            pids = [(node, pid) for node in self.nodes if (pid := pid_of(node))]
             for _, pid in pids:
                 send(pid, signal.SIGCONT)
                 send(pid, signal.SIGTERM)
             for node, pid in pids:
                 if not node.wait_end(pid, STOP_SECONDS):
-                    stuck.append(f'process {pid} of node {node.number} did not end within {STOP_SECONDS} s of SIGTERM')
+                    stuck.append(f'process {pid} of node {node.number} did not exit within {STOP_SECONDS} s of SIGTERM')
                     send(pid, signal.SIGKILL)
                     node.wait_end(pid, STOP_SECONDS)
         left = self.processes()
         if stuck or left:
-            raise Problem('\n'.join(stuck + [f'{what} still runs, process {pid}' for what, pid in left]))
+            raise ClusterError('\n'.join(stuck + [f'{what} is still running as process {pid}' for what, pid in left]))
 
     def kill(self, name, etcd=False):
-        """kill -9 of a node; with `etcd` its etcd too. Returns the process ids."""
+        """Sends SIGKILL to a node and, with `etcd`, to its etcd. Returns the pids."""
         node = self.node(name)
         pids = [pid for pid in (node.pid, node.etcd_pid if etcd else None) if pid]
         if not pids:
-            raise Problem(f'node {node.id} does not run')
+            raise ClusterError(f'node {node.id} is not running')
         for pid in pids:
             send(pid, signal.SIGKILL)
         for pid in pids:
             if not node.wait_end(pid, STOP_SECONDS):
-                raise Problem(f'process {pid} of node {node.number} outlives kill -9')
+                raise ClusterError(f'process {pid} of node {node.number} is still running after SIGKILL')
         return pids
 
     def start(self, name, wait=True):
         node = self.node(name)
         node.start(binaries()[0], self.join_url)
         if wait and not wait_until(node.is_ready, START_SECONDS):
-            raise Problem(f'node {node.number} was not ready within {START_SECONDS} s:\n{node.log_tail()}')
+            raise ClusterError(f'node {node.number} was not ready within {START_SECONDS} s:\n{node.log_tail()}')
         self.save()
         return node
 
@@ -398,9 +414,9 @@ def send(pid, number):
         pass
 
 
-# --- the commands ---
+# --- commands ---
 
-def say(text):
+def report(text):
     print(f'dev: {text}', file=sys.stderr, flush=True)
 
 
@@ -415,43 +431,43 @@ def explain(cluster):
     lines += ['push to one:        skopeo copy --dest-tls-verify=false docker://docker.io/library/alpine:3 '
               f'docker://{host[0]}/alpine:3',
               f'pull from another:  skopeo inspect --tls-verify=false docker://{host[1]}/alpine:3',
-              f'stop them:          ./dev cluster down --dir {cluster.folder}']
+              f'stop them:          ./dev cluster down --dir {cluster.directory}']
     return '\n'.join(lines)
 
 
 def up_command(options):
     binaries()
     if (options.dir / 'cluster.json').exists():
-        cluster = Cluster.load(options.dir, say)
+        cluster = Cluster.load(options.dir, report)
         running = cluster.processes()
         if any(what.startswith('hansa') for what, _ in running):
-            raise Problem(f'the cluster in {cluster.folder} runs already: ' +
+            raise ClusterError(f'the cluster in {cluster.directory} is already running: ' +
                           ', '.join(f'{what} (process {pid})' for what, pid in running) +
-                          f'; ./dev cluster down --dir {cluster.folder} stops it')
+                          f'; stop it with ./dev cluster down --dir {cluster.directory}')
         if options.nodes not in (None, len(cluster.nodes)):
-            raise Problem(f'{cluster.folder} holds a stopped cluster of {len(cluster.nodes)} nodes, not {options.nodes}; '
-                          f'./dev cluster down --wipe --dir {cluster.folder} removes it')
-        say(f'starting the stopped cluster in {cluster.folder} again, with its data')
+            raise ClusterError(f'{cluster.directory} has a stopped cluster of {len(cluster.nodes)} nodes, not {options.nodes}; '
+                          f'remove it with ./dev cluster down --wipe --dir {cluster.directory}')
+        report(f'restarting the cluster in {cluster.directory} with its existing data')
     else:
-        cluster = Cluster(options.dir, say)
+        cluster = Cluster(options.dir, report)
         cluster.prepare(options.nodes or 3)
     try:
         cluster.up()
-    except (Problem, KeyboardInterrupt, subprocess.TimeoutExpired):
+    except (ClusterError, KeyboardInterrupt, subprocess.TimeoutExpired):
         try:
             cluster.down()
-        except Problem as error:
-            say(str(error))
+        except ClusterError as error:
+            report(str(error))
         raise
     print(as_json(cluster) if options.json else explain(cluster))
 
 
 def down_command(options):
-    cluster = Cluster.load(options.dir, say)
+    cluster = Cluster.load(options.dir, report)
     cluster.down()
     if options.wipe:
-        shutil.rmtree(cluster.folder)
-    say(f'stopped; {"its data is removed" if options.wipe else f"its data stays in {cluster.folder}"}')
+        shutil.rmtree(cluster.directory)
+    report('stopped the cluster and ' + ('removed its data' if options.wipe else f'kept its data in {cluster.directory}'))
 
 
 def status_command(options):
@@ -463,20 +479,20 @@ def status_command(options):
     for node in cluster.nodes:
         ready = 'ready' if get(node.url + '/readyz')[0] == 200 else 'not ready' if node.pid else 'stopped'
         alive = sum(1 for m in node.members() if m.get('alive'))
-        seen = f', sees {alive} living members' if ready == 'ready' else ''
+        seen = f', sees {alive} live members' if ready == 'ready' else ''
         print(f'{node.number:2} {node.id:24} {node.url:26} {node.pid or "-":>9} {node.etcd_pid or "-":>9}  {ready}{seen}')
 
 
 def kill_command(options):
     cluster = Cluster.load(options.dir)
     pids = cluster.kill(options.id, options.etcd)
-    say(f'killed process{"es" if len(pids) > 1 else ""} {", ".join(map(str, pids))}; '
-        f'./dev cluster start {options.id} --dir {cluster.folder} starts the node again')
+    report(f'killed process{"es" if len(pids) > 1 else ""} {", ".join(map(str, pids))}; '
+        f'restart the node with ./dev cluster start {options.id} --dir {cluster.directory}')
 
 
 def start_command(options):
-    node = Cluster.load(options.dir, say).start(options.id)
-    say(f'node {node.id} is ready at {node.url}, process {node.pid}')
+    node = Cluster.load(options.dir, report).start(options.id)
+    report(f'node {node.id} is ready at {node.url}, process {node.pid}')
 
 
 def main():
@@ -484,25 +500,25 @@ def main():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     commands = parser.add_subparsers(dest='command', required=True)
     for name, function, text in [('up', up_command, 'start N nodes and wait until they are ready'),
-                                 ('down', down_command, 'stop them cleanly'),
-                                 ('status', status_command, 'who runs'),
-                                 ('kill', kill_command, 'kill -9 a node'),
-                                 ('start', start_command, 'start a stopped node again')]:
+                                 ('down', down_command, 'stop all nodes and their etcds'),
+                                 ('status', status_command, 'show the state of each node'),
+                                 ('kill', kill_command, 'kill a node with SIGKILL'),
+                                 ('start', start_command, 'start a stopped node')]:
         command = commands.add_parser(name, help=text)
         command.set_defaults(run=function)
-        command.add_argument('--dir', type=pathlib.Path, default=default_folder(), help='folder of the cluster (%(default)s)')
+        command.add_argument('--dir', type=pathlib.Path, default=default_directory(), help='cluster directory (default: %(default)s)')
         if name in ('up', 'status'):
-            command.add_argument('--json', action='store_true', help='one line: {"nodes":[{"id","url","pid","data"}]}')
+            command.add_argument('--json', action='store_true', help='print JSON: {"nodes":[{"id","url","pid","data"}]}')
         if name in ('kill', 'start'):
-            command.add_argument('id', help="a node's id or number")
-    commands.choices['up'].add_argument('--nodes', type=int, help='how many (3)')
-    commands.choices['down'].add_argument('--wipe', action='store_true', help='remove the data too')
-    commands.choices['kill'].add_argument('--etcd', action='store_true', help='its etcd too')
+            command.add_argument('id', help='node id or number')
+    commands.choices['up'].add_argument('--nodes', type=int, help='number of nodes (default: 3)')
+    commands.choices['down'].add_argument('--wipe', action='store_true', help='also remove the cluster directory')
+    commands.choices['kill'].add_argument('--etcd', action='store_true', help="also kill the node's etcd")
     options = parser.parse_args()
     options.dir = options.dir.absolute()
     try:
         options.run(options)
-    except Problem as problem:
+    except ClusterError as problem:
         print(f'dev: {problem}', file=sys.stderr)
         sys.exit(1)
 

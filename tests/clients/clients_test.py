@@ -1,37 +1,41 @@
-#!/usr/bin/env python3
-"""Unmodified clients against the whole server: over HTTP and TLS, with and without a password.
+"""Runs unmodified clients against a real server, over HTTP and TLS, with and without a password.
 
-One argument chooses a client (as a unittest pattern); every client is a method, every way to connect a class.
+Each client is a test method and each way to connect is a class. Select a client with, for example, `-k skopeo`.
 """
 import json
 import os
 import pathlib
 import shutil
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
+import pytest
+
+import hansa_testing as ht
+
+pytestmark = pytest.mark.release_only
 
 USER, PASSWORD = 'alice', 'a secret: with "quotes"'
 
 
 def tool(name):
-    """The path of a client, or a skip."""
+    """Returns the path of a client program, or reports it as missing."""
     pinned = ht.CLIENTS / name
     found = str(pinned) if pinned.exists() else shutil.which(name)
     if not found:
-        raise unittest.SkipTest(f'{name} is not installed')
+        ht.missing_tool(f'{name} is not installed')
     return found
 
 
-def unmistakable_folder():
-    """A new folder whose name is good in an image reference too: tempfile's may end in '_', which podman
-    refuses. Short: podman takes no runroot of more than 50 characters."""
-    folder = pathlib.Path(tempfile.gettempdir()) / f'hansa-clients-{os.urandom(4).hex()}'
-    folder.mkdir(mode=0o700)
-    return folder
+def make_temp_directory():
+    """Creates a temporary directory whose path podman accepts.
+
+    Names from tempfile may end in '_', which is invalid in an image reference. The path is short because podman limits
+    its runroot to 50 characters.
+    """
+    directory = pathlib.Path(tempfile.gettempdir()) / f'hansa-clients-{os.urandom(4).hex()}'
+    directory.mkdir(mode=0o700)
+    return directory
 
 
 class Clients:
@@ -40,22 +44,22 @@ class Clients:
 
     @classmethod
     def setUpClass(cls):
-        cls.folder = unmistakable_folder()
-        cls.addClassCleanup(shutil.rmtree, cls.folder, ignore_errors=True)
-        cls.certificates = ht.Certificates(cls.folder / 'certs') if cls.tls else None
+        cls.directory = make_temp_directory()
+        cls.addClassCleanup(shutil.rmtree, cls.directory, ignore_errors=True)
+        cls.certificates = ht.Certificates(cls.directory / 'certs') if cls.tls else None
         config = None
         if cls.password:
             every = {'users': [USER], 'actions': ['read', 'create', 'update', 'delete']}
             config = {'http': {'accessControl': {'repositories': {'**': {'policies': [every]}}}}}
-        cls.server = ht.Server(cls.folder / 'server', tls=cls.certificates, config=config,
+        cls.server = ht.Server(cls.directory / 'server', tls=cls.certificates, config=config,
                                users={USER: PASSWORD} if cls.password else None)
         cls.addClassCleanup(cls.server.stop)
         cls.server.start()
-        cls.layout = cls.folder / 'layout'
+        cls.layout = cls.directory / 'layout'
         cls.digest = ht.make_layout(cls.layout, 'v1')
 
     def setUp(self):
-        self.home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.folder))
+        self.home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.directory))
         self.env = dict(os.environ, HOME=str(self.home), XDG_RUNTIME_DIR=str(self.home),
                         REGISTRY_AUTH_FILE=str(self.home / 'auth.json'), DOCKER_CONFIG=str(self.home / '.docker'),
                         XDG_CONFIG_HOME=str(self.home / '.config'), XDG_CACHE_HOME=str(self.home / '.cache'),
@@ -86,7 +90,7 @@ class Clients:
         verify = 'true' if self.tls else 'false'
         self.login([skopeo, 'login'], f'--tls-verify={verify}')
         source, target = f'oci:{self.layout}:v1', f'docker://{self.repository}'
-        # Else skopeo may take a layer that another client of this machine compressed otherwise.
+        # Without --preserve-digests, skopeo may reuse a layer that another local client compressed differently.
         self.run_tool(skopeo, 'copy', '--insecure-policy', '--preserve-digests', f'--dest-tls-verify={verify}', source,
                       f'{target}:v1')
         shown = json.loads(self.run_tool(skopeo, 'inspect', f'--tls-verify={verify}', f'{target}:v1').stdout)
@@ -132,7 +136,7 @@ class Clients:
         self.assertEqual(self.tags(self.local_name()), ['built'])
 
     def test_umoci(self):
-        """An image made by umoci goes there and back unchanged, and umoci can unpack what came back."""
+        """An image built by umoci survives a push and a pull, and umoci can unpack the result."""
         umoci, skopeo = tool('umoci'), tool('skopeo')
         verify = 'true' if self.tls else 'false'
         self.login([skopeo, 'login'], f'--tls-verify={verify}')
@@ -164,8 +168,8 @@ class Clients:
         self.run_tool(crane, 'copy', *insecure, f'{self.repository}:v1', f'{self.repository}-copy:v2')
         self.run_tool(crane, 'tag', *insecure, f'{self.repository}:v1', 'again')
         self.assertEqual(self.run_tool(crane, 'ls', *insecure, self.repository).stdout.split(), ['again', 'v1'])
-        catalogue = self.run_tool(crane, 'catalog', *insecure, self.server.name).stdout.split()
-        self.assertIn(self.local_name(), catalogue)
+        catalog = self.run_tool(crane, 'catalog', *insecure, self.server.name).stdout.split()
+        self.assertIn(self.local_name(), catalog)
         self.run_tool(crane, 'pull', *insecure, '--format', 'oci', f'{self.repository}:v1', self.home / 'pulled')
         self.run_tool(crane, 'validate', *insecure, '--remote', f'{self.repository}:v1')
         self.run_tool(crane, 'delete', *insecure, f'{self.repository}@{digest}')
@@ -173,7 +177,7 @@ class Clients:
 
     def test_oras(self):
         oras = tool('oras')
-        # Without a word oras speaks plain HTTP to localhost.
+        # By default, oras uses plain HTTP for localhost.
         plain = ['--plain-http=' + ('false' if self.tls else 'true')]
         if self.password:
             self.run_tool(oras, 'login', *plain, '-u', USER, '--password-stdin', self.server.name, stdin=PASSWORD)
@@ -202,7 +206,7 @@ class Clients:
         self.run_tool(regctl, 'registry', 'set', self.server.name, f'--tls={mode}', '--skip-check')
         if self.password:
             self.run_tool(regctl, 'registry', 'login', self.server.name, '-u', USER, '--pass-stdin', stdin=PASSWORD)
-        # Small chunks, so that the blob goes up in many PATCH requests.
+        # Use small chunks so that the upload takes many PATCH requests.
         self.run_tool(regctl, 'registry', 'set', self.server.name, '--blob-chunk', '10000', '--blob-max', '10000',
                       '--skip-check')
         self.run_tool(regctl, 'image', 'copy', f'ocidir://{self.layout}:v1', f'{self.repository}:v1')
@@ -249,7 +253,3 @@ class OverTls(Clients, unittest.TestCase):
 class OverTlsWithPassword(Clients, unittest.TestCase):
     tls = True
     password = True
-
-
-if __name__ == '__main__':
-    ht.main()

@@ -1,20 +1,16 @@
-#!/usr/bin/env python3
-"""Certificates that the site gives (cluster.tls): renewed in their files, they are in use without a restart."""
+"""Tests that nodes reload operator-provided certificates (cluster.tls) without a restart."""
 import json
-import pathlib
 import re
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
-from site_etcd import SiteCluster, SiteNode  # noqa: E402
+import cluster_testing as ct
+import hansa_testing as ht
+from external_etcd import ExternalEtcdCluster, ExternalEtcdNode
 
-SOON = 30  # seconds until new files are in use: they are looked at every five
+RELOAD_SECONDS = 30  # seconds to wait for a reload; nodes check the files every five seconds
 
 
-class SecuredNode(SiteNode):
+class SecuredNode(ExternalEtcdNode):
     certificates = None
 
     def write_config(self):
@@ -25,38 +21,34 @@ class SecuredNode(SiteNode):
         self.config.write_text(json.dumps(config, indent=1) + '\n')
 
 
-class SecuredCluster(SiteCluster):
+class SecuredCluster(ExternalEtcdCluster):
     __test__ = False
     node_kind = SecuredNode
 
 
-class SiteCertificates(ct.TestCase):
+class OperatorCertificates(ct.TestCase):
     def serial(self, node, tls):
-        """Of the certificate that the listener for peers shows."""
+        """Returns the serial number of the certificate that the node's peer listener presents."""
         shown = subprocess.run(['openssl', 's_client', '-connect', f'127.0.0.1:{node.ports["peer"]}', '-cert', str(tls.cert),
                                 '-key', str(tls.key)], input='', capture_output=True, text=True, timeout=20).stdout
         pem = re.search(r'-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----', shown, re.DOTALL)
         self.assertTrue(pem, shown)
         return ht.run('openssl', 'x509', '-noout', '-serial', stdin=pem[0]).stdout.strip()
 
-    def test_renewed_files_are_in_use_without_a_restart(self):
-        tls = SecuredNode.certificates = ht.Certificates(self.folder / 'certs')
+    def test_renewed_certificate_is_reloaded_without_a_restart(self):
+        tls = SecuredNode.certificates = ht.Certificates(self.directory / 'certs')
         cluster = self.cluster(kind=SecuredCluster, nodes=2)
         before = tls.serial()
         for node in cluster.nodes:
             self.assertEqual(self.serial(node, tls), before)
-        tls.issue(self.folder / 'certs', 'server', self.folder / 'certs/ca.key')
+        tls.issue(self.directory / 'certs', 'server', self.directory / 'certs/ca.key')
         after = tls.serial()
         self.assertNotEqual(after, before)
         for node in cluster.nodes:
-            cluster.wait(lambda: self.serial(node, tls) == after, SOON, 'the new certificate is shown')
+            cluster.wait(lambda: self.serial(node, tls) == after, RELOAD_SECONDS, 'the node presents the new certificate')
         client = ct.Node(cluster.urls[0], 30.0)
-        image = client.push_image('team/app', 'v1', layer_size=2_000_000)  # goes to the other member
+        image = client.push_image('team/app', 'v1', layer_size=2_000_000)  # replicated to the other member over TLS
         client.close()
         other = ct.Node(cluster.urls[1], 30.0)
         self.assertEqual(other.tag('team/app', 'v1'), (image[0], False))
         other.close()
-
-
-if __name__ == '__main__':
-    ct.main()

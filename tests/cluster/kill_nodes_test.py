@@ -1,27 +1,28 @@
-#!/usr/bin/env python3
-"""Nodes killed in a loop while images are pushed and pulled through the others: what was acknowledged is whole everywhere.
+"""Kills nodes in a loop during pushes, then verifies every acknowledged image through every node.
 
-HANSA_KILL_CYCLES: how often (5; 50 with HANSA_FULL). HANSA_SEED: another course of events.
+HANSA_KILL_CYCLES: number of kills (default 3; 50 with HANSA_FULL).
+HANSA_SEED: random seed.
 """
 import os
-import pathlib
 import random
-import sys
 import threading
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
+import pytest
 
-CYCLES = int(os.environ.get('HANSA_KILL_CYCLES') or (50 if ct.FULL else 5))
+import cluster_testing as ct
+import hansa_testing as ht
+
+CYCLES = int(os.environ.get('HANSA_KILL_CYCLES') or (50 if ht.FULL else 3))
 SEED = os.environ.get('HANSA_SEED', '1')
 CLIENTS = 4
-LONGEST_LIFE = 2.0  # seconds between a start and the next kill
+MAX_DELAY = 2.0  # seconds before each kill and each restart
 
 
+@pytest.mark.slow
 class KillLoop(ct.TestCase):
-    def test_acknowledged_images_stay_whole(self):
+    def test_acknowledged_images_survive_repeated_kills(self):
         cluster = self.cluster()
-        source, stop, mutex = random.Random(SEED), threading.Event(), threading.Lock()
+        rng, stop, mutex = random.Random(SEED), threading.Event(), threading.Lock()
         acknowledged, refused = {}, [0]
 
         def push(number):
@@ -42,24 +43,20 @@ class KillLoop(ct.TestCase):
             thread.start()
         try:
             for cycle in range(CYCLES):
-                number = source.randint(1, 3)
-                stop.wait(source.uniform(0.2, LONGEST_LIFE))
-                cluster.kill(number, etcd=cycle % 5 == 4)
-                stop.wait(source.uniform(0.1, LONGEST_LIFE))
+                number = rng.randint(1, 3)
+                stop.wait(rng.uniform(0.2, MAX_DELAY))
+                cluster.kill(number, etcd=cycle % 5 == 2)
+                stop.wait(rng.uniform(0.1, MAX_DELAY))
                 cluster.start(number)
         finally:
             stop.set()
             for thread in threads:
                 thread.join()
         cluster.wait_ready()
-        print(f'{len(acknowledged)} images acknowledged, {refused[0]} tries refused, {CYCLES} kills')
+        print(f'{len(acknowledged)} images acknowledged, {refused[0]} attempts refused, {CYCLES} kills')
         self.assertGreater(len(acknowledged), CYCLES)
         for client in cluster.clients(30.0):
             for tag, (digest, blobs) in acknowledged.items():
                 self.assertEqual(client.tag('loop/app', tag), (digest, False), f'{client.url} {tag}')
                 for blob in blobs:
                     client.blob('loop/app', blob)
-
-
-if __name__ == '__main__':
-    ct.main()

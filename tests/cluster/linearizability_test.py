@@ -1,28 +1,26 @@
-#!/usr/bin/env python3
-"""The linearizability checker itself: against brute force on thousands of small histories, many of them made illegal.
+"""Tests the linearizability checker against brute force on thousands of small histories, many of them illegal.
 
-HANSA_SEED: another set of histories (1). Brute force tries every order, which is beyond doubt and slow.
+Brute force tries every order, so it is slow but obviously correct.
+
+HANSA_SEED: random seed (default 1).
 """
 import dataclasses
 import os
-import pathlib
 import random
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
-import linearizability as lin  # noqa: E402
-import porcupine  # noqa: E402
-from linearizability import ABSENT, CREATE, DELETE, GET, PUT, UNKNOWN, Operation  # noqa: E402
+import hansa_testing as ht
+import linearizability as lin
+import porcupine
+from linearizability import ABSENT, CREATE, DELETE, GET, PUT, UNKNOWN, Operation
 
 SEED = os.environ.get('HANSA_SEED', '1')
-HISTORIES = 5000 if os.environ.get('HANSA_FULL') else 1000  # illegal ones, of each of four kinds
+HISTORIES = 5000 if ht.FULL else 1000  # illegal histories to check for each of the four kinds
 
 
 def brute_force(history, value=ABSENT):
-    """Every order of the operations that respects time, and for unknown writes every choice of whether."""
+    """Tries every order that respects real time, with and without each write whose outcome is unknown."""
     if not any(o.end != UNKNOWN for o in history):
         return True
     first_end = min(o.end for o in history)
@@ -32,61 +30,61 @@ def brute_force(history, value=ABSENT):
         rest = history[:number] + history[number + 1:]
         if brute_force(rest, value if o.kind == GET else o.value):
             return True
-    return False  # an unknown write that never happens is one that comes after all others
+    return False  # an unknown write that never happens is equivalent to one that happens last
 
 
-def draw(source, unique, deletes):
-    """A legal history: operations take effect one after the other at drawn points, seen from outside as spans."""
+def random_history(rng, unique, deletes):
+    """Returns a random legal history. Operations take effect in sequence, each within a random interval."""
     value, history, number = ABSENT, [], 0
-    for point in range(source.randint(2, 8)):
-        call = point - source.choice([0.1, 0.6, 1.3, 2.6]) - source.random() / 100
-        end = point + source.choice([0.1, 0.6, 1.3, 2.6]) + source.random() / 100
-        kind = source.choice([PUT, GET, GET] + [DELETE] * deletes)
+    for point in range(rng.randint(2, 8)):
+        call = point - rng.choice([0.1, 0.6, 1.3, 2.6]) - rng.random() / 100
+        end = point + rng.choice([0.1, 0.6, 1.3, 2.6]) + rng.random() / 100
+        kind = rng.choice([PUT, GET, GET] + [DELETE] * deletes)
         if kind == GET:
             history.append(Operation(GET, value, call, end))
             continue
         number += 1
-        written = ABSENT if kind == DELETE else f'v{number}' if unique else source.choice(['x', 'y'])
-        answered = source.random() < 0.75
-        if kind == PUT and value == ABSENT and answered and deletes and source.random() < 0.5:
+        written = ABSENT if kind == DELETE else f'v{number}' if unique else rng.choice(['x', 'y'])
+        answered = rng.random() < 0.75
+        if kind == PUT and value == ABSENT and answered and deletes and rng.random() < 0.5:
             kind = CREATE
-        if answered or source.random() < 0.5:
+        if answered or rng.random() < 0.5:
             value = written
         history.append(Operation(kind, written, call, end if answered else UNKNOWN))
     return history
 
 
-def spoil(source, history):
-    """Changes one thing that usually makes it illegal: what a get saw, or when an operation ended."""
+def mutate(rng, history):
+    """Makes one change that usually makes the history illegal, such as a get's value or an operation's timing."""
     history = list(history)
-    at = source.randrange(len(history))
+    at = rng.randrange(len(history))
     o = history[at]
     values = [x.value for x in history] + [ABSENT]
-    if source.random() < 0.3:  # a look at the end, at what may be long gone
+    if rng.random() < 0.3:  # append a read of a value that may have been overwritten
         last = max([0.0] + [max(x.call, x.end) for x in history if x.end != UNKNOWN])
-        history.append(Operation(GET, source.choice(values), last + 1, last + 2))
+        history.append(Operation(GET, rng.choice(values), last + 1, last + 2))
     elif o.kind == GET:
-        history[at] = dataclasses.replace(o, value=source.choice(values))
+        history[at] = dataclasses.replace(o, value=rng.choice(values))
     elif o.end != UNKNOWN:
         history[at] = dataclasses.replace(o, call=o.call + 1.5, end=max(o.end, o.call + 1.6))
     else:
-        history.append(Operation(GET, source.choice(values), o.call - 2, o.call - 1))
+        history.append(Operation(GET, rng.choice(values), o.call - 2, o.call - 1))
     return history
 
 
 class AgainstBruteForce(unittest.TestCase):
     def compare(self, unique, deletes):
-        source = random.Random(f'{SEED} {unique} {deletes}')
+        rng = random.Random(f'{SEED} {unique} {deletes}')
         illegal = 0
-        while illegal < HISTORIES:  # half of what is checked here is illegal, or nearly
-            history = draw(source, unique, deletes)
+        while illegal < HISTORIES:  # about half of the checked histories are illegal
+            history = random_history(rng, unique, deletes)
             self.assertTrue(lin.check(history), history)
-            spoiled = spoil(source, history)
-            expected = brute_force(spoiled)
+            mutated = mutate(rng, history)
+            expected = brute_force(mutated)
             illegal += not expected
-            self.assertEqual(bool(lin.check(spoiled)), expected, '\n'.join(map(str, spoiled)))
-            # Both ways agree where both apply.
-            self.assertEqual(bool(lin.check_search(spoiled, ABSENT)), expected, '\n'.join(map(str, spoiled)))
+            self.assertEqual(bool(lin.check(mutated)), expected, '\n'.join(map(str, mutated)))
+            # The search must agree with the interval algorithm where both apply.
+            self.assertEqual(bool(lin.check_search(mutated, ABSENT)), expected, '\n'.join(map(str, mutated)))
 
     def test_unique_values_by_intervals(self):
         self.compare(unique=True, deletes=0)
@@ -101,22 +99,22 @@ class AgainstBruteForce(unittest.TestCase):
         self.compare(unique=False, deletes=1)
 
 
-    def test_porcupine_says_the_same(self):
-        source, histories = random.Random(f'{SEED} porcupine'), {}
+    def test_porcupine_agrees(self):
+        rng, histories = random.Random(f'{SEED} porcupine'), {}
         for number in range(HISTORIES):
-            history = draw(source, unique=number % 2, deletes=number % 3)
-            histories[f'h{number}'] = spoil(source, history) if source.random() < 0.7 else history
-        verdict = porcupine.judge(histories)
+            history = random_history(rng, unique=number % 2, deletes=number % 3)
+            histories[f'h{number}'] = mutate(rng, history) if rng.random() < 0.7 else history
+        verdict = porcupine.check(histories)
         if not verdict:
-            self.skipTest('porcupine-check was not built (./dev clients)')
+            ht.missing_tool('porcupine-check was not built (./dev clients)')
         expected = sorted(name for name, history in histories.items() if not lin.check(history))
         self.assertGreater(len(expected), HISTORIES // 20)
         self.assertEqual(verdict.illegal, expected)
         self.assertEqual(verdict.undecided, [])
 
 
-class Known(unittest.TestCase):
-    def test_a_stale_read_is_named_with_the_write_it_missed(self):
+class KnownHistories(unittest.TestCase):
+    def test_stale_read_is_reported_with_the_write_it_missed(self):
         old, new = Operation(PUT, 'a', 0, 1), Operation(PUT, 'b', 2, 3)
         stale = Operation(GET, 'a', 4, 5, 'reader 1')
         for verdict in (lin.check([old, new, stale]), lin.check_search([old, new, stale], ABSENT)):
@@ -124,15 +122,15 @@ class Known(unittest.TestCase):
             self.assertIn('reader 1', str(verdict))
             self.assertIn('put b', str(verdict))
 
-    def test_of_two_that_need_an_absent_tag_only_one_can_be_first(self):
+    def test_only_one_of_two_concurrent_creates_can_succeed(self):
         both = [Operation(CREATE, 'a', 0, 3), Operation(CREATE, 'b', 1, 2)]
         self.assertFalse(lin.check(both))
-        self.assertTrue(lin.check([*both, Operation(DELETE, ABSENT, 0)]), 'unless somebody deleted the first')
+        self.assertTrue(lin.check([*both, Operation(DELETE, ABSENT, 0)]), 'legal if the first tag may have been deleted')
 
     def test_a_lost_write_is_illegal(self):
         self.assertFalse(lin.check([Operation(PUT, 'a', 0, 1), Operation(GET, ABSENT, 2, 3)]))
 
-    def test_a_value_that_nobody_put_is_illegal(self):
+    def test_reading_a_value_that_was_never_put_is_illegal(self):
         self.assertFalse(lin.check([Operation(GET, 'a', 0, 1)]))
         self.assertTrue(lin.check([Operation(GET, 'a', 0, 1)], initial='a'))
 
@@ -147,23 +145,19 @@ class Known(unittest.TestCase):
         self.assertTrue(lin.check([other, delete, *gone_twice[:1]]))
         self.assertFalse(lin.check([other, delete, *gone_twice]))
 
-    def test_a_search_that_grows_too_large_says_so_and_gives_no_verdict(self):
+    def test_oversized_search_raises_undecided(self):
         crowd = [Operation(PUT, f'v{n}', 0, 100 + n) for n in range(25)]
         with self.assertRaises(lin.Undecided):
             lin.check([*crowd, Operation(DELETE, ABSENT, 0, 200), Operation(GET, ABSENT, 201, 202),
                        Operation(GET, 'v1', 203, 204)])
 
     def test_big_histories_take_seconds(self):
-        source, history, value, start = random.Random(1), [], ABSENT, time.process_time()
+        rng, history, value, start = random.Random(1), [], ABSENT, time.process_time()
         for n in range(100_000):
-            kind = source.choice([PUT, GET])
+            kind = rng.choice([PUT, GET])
             value = f'v{n}' if kind == PUT else value
-            history.append(Operation(kind, value, n - source.random() * 3, n + source.random() * 3))
+            history.append(Operation(kind, value, n - rng.random() * 3, n + rng.random() * 3))
         self.assertTrue(lin.check(history))
         some_deletes = history[:20_000] + [Operation(DELETE, ABSENT, 200_000, 200_001)]
         self.assertTrue(lin.check(some_deletes))
         self.assertLess(time.process_time() - start, 30)
-
-
-if __name__ == '__main__':
-    ht.main()

@@ -1,22 +1,18 @@
-#!/usr/bin/env python3
-"""Three equals: upload sessions continued through others, what the operator sees, a member that leaves, one that is lost."""
+"""Tests membership: requests that span nodes, the operator commands, and draining, forgetting and joining members."""
 import json
-import pathlib
 import random
 import re
 import socket
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
+import cluster_testing as ct
+import hansa_testing as ht
 
 
 def path_of(location):
     return re.sub(r'^https?://[^/]+', '', location)
 
 
-class Equals(ct.SharedCluster):
+class ThreeMembers(ct.SharedCluster):
     def test_an_upload_session_is_continued_through_other_nodes(self):
         one, two, three = self.cluster.clients()
         parts = [random.Random(n).randbytes(300_000) for n in range(3)]
@@ -25,8 +21,8 @@ class Equals(ct.SharedCluster):
         offset = 0
         for client, part in zip((two, three, one), parts):
             span = f'{offset}-{offset + len(part) - 1}'
-            answer = client.expect(202, 'PATCH', at, part, {**ht.OCTETS, 'Content-Range': span})
-            at, offset = path_of(answer.headers['Location']), offset + len(part)
+            response = client.expect(202, 'PATCH', at, part, {**ht.OCTETS, 'Content-Range': span})
+            at, offset = path_of(response.headers['Location']), offset + len(part)
         self.assertEqual(three.expect(204, 'GET', at).headers['Range'], f'0-{len(data) - 1}')
         wrong = two.expect(416, 'PATCH', at, b'x', {**ht.OCTETS, 'Content-Range': '5-5'})
         self.assertIn(b'BLOB_UPLOAD', wrong.body)
@@ -34,7 +30,7 @@ class Equals(ct.SharedCluster):
         three.expect(201, 'PUT', f'{at}{separator}digest={ht.sha256(data)}', b'', ht.OCTETS)
         for client in (one, two, three):
             self.assertEqual(client.blob('session/app', ht.sha256(data)).body, data)
-        # Repeated after a cut answer, through yet another node.
+        # A client that missed the response can repeat the request through another node.
         two.expect(201, 'PUT', f'{at}{separator}digest={ht.sha256(data)}', b'', ht.OCTETS)
 
     def test_a_session_is_cancelled_through_another_node(self):
@@ -43,7 +39,7 @@ class Equals(ct.SharedCluster):
         two.expect(204, 'DELETE', at)
         one.expect(404, 'GET', at)
 
-    def test_a_push_through_one_node_mounts_and_deletes_through_others(self):
+    def test_image_pushed_through_one_node_is_mounted_and_deleted_through_others(self):
         one, two, three = self.cluster.clients()
         digest, blobs = one.push_image('mount/from', 'v1')
         three.expect(201, 'POST', f'/v2/mount/to/blobs/uploads/?mount={blobs[1]}&from=mount/from')
@@ -62,7 +58,7 @@ class Equals(ct.SharedCluster):
             self.assertEqual(sorted(m['id'] for m in status['members']), sorted(n.id for n in self.cluster.nodes))
             self.assertTrue(all(m['alive'] and m['state'] == 'active' and m['in_layout'] for m in status['members']))
 
-    def test_all_members_name_the_same_cluster_and_one_rule_that_differs_is_drift(self):
+    def test_members_report_the_same_cluster_and_a_differing_setting_as_drift(self):
         seen = [json.loads(self.cluster.hansa('cluster', 'status', '--json', n.config).stdout) for n in self.cluster.nodes]
         self.assertEqual(len({status['cluster'] for status in seen}), 1)
         self.assertTrue(seen[0]['cluster'])
@@ -87,11 +83,11 @@ class Equals(ct.SharedCluster):
     def test_an_unknown_member_is_a_clear_error(self):
         config = self.cluster.nodes[0].config
         for verb in ('drain', 'undrain', 'forget', 'may-stop'):
-            done = self.cluster.hansa('cluster', verb, 'nobody', config, check=False)
+            done = self.cluster.hansa('cluster', verb, 'no-such-node', config, check=False)
             self.assertNotEqual(done.returncode, 0)
-            self.assertIn('nobody', done.stderr + done.stdout)
+            self.assertIn('no-such-node', done.stderr + done.stdout)
 
-    def test_each_of_three_may_stop_when_all_have_everything(self):
+    def test_any_member_may_stop_when_all_are_fully_replicated(self):
         self.cluster.clients()[0].push_image('stop/app', 'v1')
         for node in self.cluster.nodes:
             self.cluster.wait(lambda n=node: self.cluster.hansa(
@@ -100,14 +96,14 @@ class Equals(ct.SharedCluster):
 
 
 class Leaving(ct.TestCase):
-    def test_a_drained_member_leaves_and_a_lost_one_is_forgotten(self):
+    def test_drained_member_leaves_and_rejoins_only_after_undrain(self):
         cluster = self.cluster()
         one, two, three = cluster.nodes
         digest, blobs = ct.Node(three.url).push_image('leave/app', 'v1')
         cluster.hansa('cluster', 'drain', three.id, one.config)
         cluster.wait(lambda: all(m['id'] != three.id or m['state'] == 'gone' for m in one.members()), 90,
                      'the drained member is gone')
-        cluster.wait(lambda: ct.tool.get(three.url + '/readyz')[0] == 503, 30, 'balancers send nobody to the drained member')
+        cluster.wait(lambda: ct.tool.get(three.url + '/readyz')[0] == 503, 30, 'the drained member fails its readiness check')
         cluster.hansa('cluster', 'may-stop', three.id, one.config)
         cluster.kill(3, etcd=bool(three.etcd_pid))
         reader = ct.Node(two.url, 30.0)
@@ -116,27 +112,27 @@ class Leaving(ct.TestCase):
             reader.blob('leave/app', blob)
         reader.push_image('leave/app', 'v2')
         done = cluster.hansa('cluster', 'forget', two.id, one.config, check=False)
-        self.assertNotEqual(done.returncode, 0, 'a living member must not be forgotten')
-        with self.assertRaisesRegex(ct.tool.Problem, 'hansa cluster undrain', msg='a reboot must not take a drain back'):
+        self.assertNotEqual(done.returncode, 0, 'a live member must not be forgotten')
+        with self.assertRaisesRegex(ct.tool.ClusterError, 'hansa cluster undrain', msg='a restart must not undo a drain'):
             cluster.start(3)
         cluster.hansa('cluster', 'undrain', three.id, one.config)
         cluster.start(3)
-        cluster.wait(lambda: sum(m['in_layout'] for m in one.members()) == 3, 60, 'it is a member again')
+        cluster.wait(lambda: sum(m['in_layout'] for m in one.members()) == 3, 60, 'the node is a member again')
 
 
 class Moving(ct.TestCase):
-    def test_a_member_is_not_taken_into_another_cluster_by_its_join_url(self):
+    def test_member_refuses_the_join_url_of_another_cluster(self):
         one, other = self.cluster('one', nodes=1), self.cluster('other', nodes=1)
         url = one.hansa('cluster', 'token', one.nodes[0].config).stdout.strip()
         other.terminate(1)
         done = other.hansa('serve', '--join', url, other.nodes[0].config, check=False)
         self.assertNotEqual(done.returncode, 0)
-        self.assertIn('belongs to another cluster', done.stderr + done.stdout)
+        self.assertIn('belongs to a different cluster', done.stderr + done.stdout)
         other.start(1)
 
 
 def own_name():
-    """This machine's host name, if it leads here; else None."""
+    """Returns this machine's host name if it resolves only to local addresses, otherwise None."""
     name = socket.gethostname()
     try:
         for address in {info[4][0] for info in socket.getaddrinfo(name, None, socket.AF_INET)}:
@@ -167,13 +163,13 @@ class HostCluster(ct.TestCluster):
 
 
 class ByName(ct.TestCase):
-    def test_machines_that_are_reached_by_host_name_found_and_join_a_cluster(self):
+    def test_nodes_addressed_by_host_name_bootstrap_and_join_a_cluster(self):
         host = own_name()
         if not host:
-            self.skipTest(f'the host name {socket.gethostname()} does not lead to this machine by an address of its own')
+            self.skipTest(f'the host name {socket.gethostname()} does not resolve to an address of this machine')
         cluster = self.cluster(kind=HostCluster, nodes=1)
         cluster.join(HostNode)
-        cluster.wait(lambda: len(cluster.tool.voters()) == 2, 60, 'both machines vote')
+        cluster.wait(lambda: len(cluster.tool.voters()) == 2, 60, 'both nodes are voters')
         urls = {url for voter in cluster.tool.voters() for url in voter['peerURLs']}
         self.assertEqual(urls, {f'https://{host}:{node.ports["etcd_peer"]}' for node in cluster.nodes})
         one, two = cluster.clients(30.0)
@@ -182,7 +178,3 @@ class ByName(ct.TestCase):
         two.blob('named/app', blobs[1])
         one.close()
         two.close()
-
-
-if __name__ == '__main__':
-    ct.main()

@@ -1,21 +1,17 @@
-#!/usr/bin/env python3
-"""What happens to a cluster over the years: a member gets another address, certificates end, all machines are lost."""
+"""Tests rare operational events: address changes, certificate expiry, drains and restores from a backup."""
 import datetime
 import json
-import pathlib
 import ssl
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
+import cluster_testing as ct
+import hansa_testing as ht
 
 OTHER = '127.0.0.2'  # another address of this machine
-CARE_SECONDS = 5  # a member looks after its certificate that often
+RENEWAL_CHECK_SECONDS = 5  # how often a member checks whether to renew its certificate
 
 
 def move(node):
-    """Gives a stopped node another address and other ports; its disk stays."""
+    """Gives a stopped node a new address and new ports, and keeps its data."""
     node.ports = dict(zip(node.ports, ct.tool.free_ports(len(node.ports))))
     node.url = f'http://{OTHER}:{node.ports["http"]}'
     config = json.loads(node.config.read_text())
@@ -26,13 +22,13 @@ def move(node):
 
 
 class AnotherAddress(ct.TestCase):
-    def test_a_member_with_another_address_is_the_same_node_and_the_same_voter(self):
+    def test_member_keeps_its_node_id_and_voter_after_an_address_change(self):
         cluster = self.cluster()
         one, two, three = cluster.nodes
         digest, blobs = ct.Node(one.url, 30.0).push_image('move/app', 'v1')
         before = {m['ID']: m['name'] for m in cluster.tool.voters()}
         identity = three.id
-        cluster.terminate(3)  # its etcd goes on, at the address of before
+        cluster.terminate(3)  # its etcd keeps running at the old address
         move(three)
         cluster.start(3)
         self.assertEqual(three.id, identity)
@@ -43,35 +39,35 @@ class AnotherAddress(ct.TestCase):
                 if urls != {n.id: n.url for n in cluster.nodes}:
                     return False
             return True
-        cluster.wait(known_to_all, 30, 'every member knows the new address, and no fourth member')
+        cluster.wait(known_to_all, 30, 'every member knows the new address and there is no fourth member')
 
         def voters_moved():
             now = {m['ID']: m['peerURLs'] for m in cluster.tool.voters()}
             own = [now[key] for key, name in before.items() if name == identity]
             return now.keys() == before.keys() and own == [[f'https://{OTHER}:{three.ports["etcd_peer"]}']]
-        cluster.wait(voters_moved, 60, 'the same three voters, one of them elsewhere')
+        cluster.wait(voters_moved, 60, 'the same three voters exist, one at the new address')
 
-        # Without the first machine the other two are the quorum and the two copies: they must reach each other.
+        # Without the first node, the other two must reach each other to form a quorum and store two replicas.
         cluster.kill(1, etcd=True)
         for node in (two, three):
             client = ct.Node(node.url, 30.0)
-            cluster.wait(lambda c=client: c.push_image('move/app', f'by-{c.port}') is not None, 60, 'a push goes on')
+            cluster.wait(lambda c=client: c.push_image('move/app', f'by-{c.port}') is not None, 60, 'a push succeeds')
             self.assertEqual(client.tag('move/app', 'v1'), (digest, False))
             for blob in blobs:
                 client.blob('move/app', blob)
 
 
 def served_serial(host, port):
-    """Serial number of the certificate that a server shows, as openssl prints it."""
+    """Returns the serial number of a server's certificate, as openssl prints it."""
     pem = ssl.get_server_certificate((host, port), timeout=5)
     return ht.run('openssl', 'x509', '-noout', '-serial', stdin=pem).stdout.strip()
 
 
-# What etcd does when it cannot reach the others at its first start: it has made a file, and ends.
-FALTERING = """#!/bin/sh
+# Imitates an etcd that cannot reach its peers on its first start: it creates a database file and exits.
+FAIL_ONCE_SCRIPT = """#!/bin/sh
 case "$*" in *--version*) exec {etcd} "$@";; esac
-if [ ! -e {mark} ]; then
-  mkdir -p {data}/etcd/member/member/snap && : > {data}/etcd/member/member/snap/db && touch {mark}
+if [ ! -e {marker} ]; then
+  mkdir -p {data}/etcd/member/member/snap && : > {data}/etcd/member/member/snap/db && touch {marker}
   echo 'cannot fetch cluster info from peer urls' >&2
   exit 1
 fi
@@ -79,15 +75,15 @@ exec {etcd} "$@"
 """
 
 
-class FalteringCluster(ct.TestCluster):
-    """The etcd of its third machine breaks off at its first start."""
+class FailingEtcdCluster(ct.TestCluster):
+    """A cluster in which the last node's etcd fails on its first start."""
     __test__ = False
 
     def begin(self):
         self.tool.prepare(self.count, self.extra)
         last = self.nodes[-1]
-        script = last.folder / 'etcd-faltering'
-        script.write_text(FALTERING.format(etcd=last.etcd_binary, mark=last.folder / 'started', data=last.data))
+        script = last.directory / 'etcd-fail-once'
+        script.write_text(FAIL_ONCE_SCRIPT.format(etcd=last.etcd_binary, marker=last.directory / 'started', data=last.data))
         script.chmod(0o755)
         last.etcd_binary = str(script)
         last.write_config()
@@ -95,11 +91,11 @@ class FalteringCluster(ct.TestCluster):
 
 
 class FirstStart(ct.TestCase):
-    def test_a_voter_whose_first_start_breaks_off_joins_the_cluster_and_founds_none(self):
-        cluster = self.cluster(kind=FalteringCluster)
-        self.assertIn('etcd ended as soon as it was started', cluster.nodes[-1].log.read_text(errors='replace'))
+    def test_voter_whose_first_start_fails_joins_instead_of_bootstrapping(self):
+        cluster = self.cluster(kind=FailingEtcdCluster)
+        self.assertIn('etcd exited immediately after starting', cluster.nodes[-1].log.read_text(errors='replace'))
         ids = {node.etcd_call('/v3/cluster/member/list', {})['header']['cluster_id'] for node in cluster.nodes}
-        self.assertEqual(len(ids), 1, 'an etcd of a cluster of its own')
+        self.assertEqual(len(ids), 1, 'an etcd bootstrapped a separate cluster')
         self.assertEqual(len(cluster.tool.voters()), 3)
         pusher, other = (ct.Node(cluster.urls[n], 30.0) for n in (2, 0))
         digest, _ = pusher.push_image('first/app', 'v1')
@@ -110,8 +106,8 @@ class FirstStart(ct.TestCase):
 
 class Certificates(ct.TestCase):
     def short_certificate(self, node):
-        """A certificate of the cluster's authority for the node's own key that has an hour of its life left."""
-        folder, work = node.data / 'cluster', self.folder / 'ca'
+        """Returns a certificate for the node's key, signed by the cluster CA, that expires in one hour."""
+        directory, work = node.data / 'cluster', self.directory / 'ca'
         work.mkdir()
         (work / 'index').touch()
         (work / 'serial').write_text('77\n')
@@ -134,14 +130,14 @@ subjectAltName = DNS:{node.id}.node.hansa,DNS:localhost,IP:127.0.0.1
 ''')
         now = datetime.datetime.now(datetime.timezone.utc)
         at = '%Y%m%d%H%M%SZ'
-        ht.run('openssl', 'req', '-new', '-key', folder / 'node.key', '-subj', f'/CN={node.id}', '-out', work / 'csr')
-        ht.run('openssl', 'ca', '-batch', '-config', work / 'ca.conf', '-cert', folder / 'ca.crt', '-keyfile',
-               folder / 'ca.key', '-in', work / 'csr', '-out', work / 'node.crt', '-notext',
+        ht.run('openssl', 'req', '-new', '-key', directory / 'node.key', '-subj', f'/CN={node.id}', '-out', work / 'csr')
+        ht.run('openssl', 'ca', '-batch', '-config', work / 'ca.conf', '-cert', directory / 'ca.crt', '-keyfile',
+               directory / 'ca.key', '-in', work / 'csr', '-out', work / 'node.crt', '-notext',
                '-startdate', (now - datetime.timedelta(days=80)).strftime(at),
                '-enddate', (now + datetime.timedelta(hours=1)).strftime(at))
-        return (work / 'node.crt').read_text() + (folder / 'ca.crt').read_text()
+        return (work / 'node.crt').read_text() + (directory / 'ca.crt').read_text()
 
-    def test_a_certificate_that_ends_soon_is_renewed_while_pushes_and_pulls_go_on(self):
+    def test_expiring_certificate_is_renewed_during_pushes_and_pulls(self):
         cluster = self.cluster()
         node = cluster.nodes[1]
         file = node.data / 'cluster/node.crt'
@@ -157,13 +153,13 @@ subjectAltName = DNS:{node.id}.node.hansa,DNS:localhost,IP:127.0.0.1
             self.assertEqual(clients[(count + 1) % 3].tag('renew/app', f'v{count}'), (digest, False))
             clients[(count + 1) % 3].blob('renew/app', blobs[0])
             return served_serial('127.0.0.1', node.ports['peer']) not in (first, 'serial=77')
-        self.assertTrue(ct.tool.wait_until(renewed, CARE_SECONDS + 30, 1.0), f'not renewed\n{cluster.log()}')
+        self.assertTrue(ct.tool.wait_until(renewed, RENEWAL_CHECK_SECONDS + 30, 1.0), f'not renewed\n{cluster.log()}')
         serial = ht.run('openssl', 'x509', '-noout', '-serial', '-in', file).stdout.strip()
         self.assertEqual(served_serial('127.0.0.1', node.ports['peer']), serial)
         self.assertEqual(served_serial('127.0.0.1', node.ports['etcd']), serial)
         left = ht.run('openssl', 'x509', '-noout', '-checkend', str(80 * 24 * 3600), '-in', file, check=False)
-        self.assertEqual(left.returncode, 0, 'the new certificate is good for three months')
-        # Whoever connects anew is let in by the others, and lets them in.
+        self.assertEqual(left.returncode, 0, 'the new certificate must be valid for about three months')
+        # New connections in both directions must work with the renewed certificate.
         cluster.terminate(2)
         cluster.start(2)
         for client in cluster.clients(30.0):
@@ -171,24 +167,24 @@ subjectAltName = DNS:{node.id}.node.hansa,DNS:localhost,IP:127.0.0.1
 
 
 class SameMachine(ct.TestCase):
-    def test_a_backup_that_is_older_than_the_last_start_is_restored_where_it_was_taken(self):
+    def test_backup_older_than_the_last_start_is_restored_on_the_same_machine(self):
         cluster = self.cluster(nodes=1)
         node, client = cluster.nodes[0], cluster.clients(30.0)[0]
         digest, blobs = client.push_image('same/app', 'v1')
-        cluster.hansa('cluster', 'backup', self.folder / 'backup', node.config)
+        cluster.hansa('cluster', 'backup', self.directory / 'backup', node.config)
         cluster.terminate(1)
         cluster.start(1)
         former = node.id
         client.close()
         cluster.stop()
-        aside = self.folder / 'aside'
+        aside = self.directory / 'aside'
         aside.mkdir()
-        for name in ('cluster', 'etcd'):  # as `restore` asks for it
+        for name in ('cluster', 'etcd'):  # `restore` requires these directories to be moved away
             (node.data / name).rename(aside / name)
-        said = cluster.hansa('cluster', 'restore', self.folder / 'backup', node.config)
-        self.assertIn(f'hansa cluster forget {former}', said.stdout + said.stderr)
-        cluster.tool.up(found=False)
-        cluster.wait(lambda: cluster.hansa('cluster', 'forget', former, node.config), 30, 'its former self is given up')
+        restored = cluster.hansa('cluster', 'restore', self.directory / 'backup', node.config)
+        self.assertIn(f'hansa cluster forget {former}', restored.stdout + restored.stderr)
+        cluster.tool.up(bootstrap=False)
+        cluster.wait(lambda: cluster.hansa('cluster', 'forget', former, node.config), 30, "the node's former id is forgotten")
         cluster.wait(lambda: client.push_image('same/app', 'v2'), 60, 'a push')
         client.close()
         cluster.terminate(1)
@@ -201,32 +197,32 @@ class SameMachine(ct.TestCase):
 
 
 class Drain(ct.TestCase):
-    def test_a_drain_waits_for_members_that_are_down_and_can_be_taken_back(self):
+    def test_drain_waits_for_members_that_are_down_and_can_be_undone(self):
         cluster = self.cluster()
         one, two, three = cluster.nodes
 
-        def ask(verb):
+        def command(verb):
             return cluster.hansa('cluster', verb, two.id, one.config, check=False)
 
         def member(node):
             return next(m for m in one.members() if m['id'] == node.id)
         cluster.kill(3)
-        cluster.wait(lambda: not member(three)['alive'], 30, 'the others know that one is down')
-        refused = ask('drain')
+        cluster.wait(lambda: not member(three)['alive'], 30, 'the third member is reported as down')
+        refused = command('drain')
         self.assertNotEqual(refused.returncode, 0)
         self.assertIn(three.id, refused.stderr)
         cluster.start(3)
 
-        def begun():  # before the sign of life of the one that the drain then waits for has run out
+        def drain_started():  # the drain must start before the paused member's liveness lease expires
             cluster.pause(three.pid)
-            if ask('drain').returncode == 0:
+            if command('drain').returncode == 0:
                 return True
             cluster.resume(three.pid)
             return False
-        cluster.wait(begun, 60, 'a drain while all serve')
+        cluster.wait(drain_started, 60, 'the drain starts while all members are alive')
         self.assertEqual(member(two)['state'], 'draining')
-        self.assertEqual(ask('undrain').returncode, 0)
-        cluster.wait(lambda: member(two)['state'] == 'active' and member(two)['in_layout'], 30, 'it counts again')
+        self.assertEqual(command('undrain').returncode, 0)
+        cluster.wait(lambda: member(two)['state'] == 'active' and member(two)['in_layout'], 30, 'the member is active again')
         for node in (one, two):
             client = ct.Node(node.url, 30.0)
             cluster.wait(lambda c=client: c.push_image('back/app', 'v1') is not None, 60, 'a push with one of three down')
@@ -234,7 +230,7 @@ class Drain(ct.TestCase):
 
 
 class AllMachinesLost(ct.TestCase):
-    def test_a_scheduled_snapshot_is_restored_on_a_bare_machine_which_serves_and_is_filled_by_pushes(self):
+    def test_scheduled_snapshot_is_restored_on_a_new_machine_and_pushes_restore_the_blobs(self):
         interval = {'cluster': {'metadata': {'managed': {'snapshotInterval': '1s'}}}}
         cluster = self.cluster(extra=interval)
         client = cluster.clients(30.0)[0]
@@ -245,27 +241,27 @@ class AllMachinesLost(ct.TestCase):
         seen = set(snapshots.glob('*.snapshot'))
         fresh = []
 
-        def two_more():  # the first of them may have begun before the push ended
+        def two_more():  # the first one may have started before the push finished
             fresh[:] = sorted(set(snapshots.glob('*.snapshot.json')) - {f.with_name(f.name + '.json') for f in seen})
             return len(fresh) >= 2
         cluster.wait(two_more, 30, 'two more snapshots')
         cluster.stop()
         chosen = fresh[-1].with_suffix('')
-        copy = self.folder / chosen.name
+        copy = self.directory / chosen.name
         copy.write_bytes(chosen.read_bytes())
         copy.with_name(copy.name + '.json').write_bytes(fresh[-1].read_bytes())
 
-        again = ct.TestCluster(self.folder / 'again', nodes=1)
+        again = ct.TestCluster(self.directory / 'again', nodes=1)
         self.addCleanup(again.stop)
         again.tool.prepare(1)
         again.hansa('cluster', 'restore', copy, again.nodes[0].config)
-        again.tool.up(found=False)
+        again.tool.up(bootstrap=False)
         client = again.clients(30.0)[0]
         self.assertEqual(json.loads(client.expect(200, 'GET', '/v2/lost/app/tags/list').body)['tags'], ['v1'])
         self.assertEqual(client.tag('lost/gone', 'v1'), (None, False))
-        for path in (f'blobs/{blobs[1]}', 'manifests/v1'):  # bytes that no living member has are not "unknown"
+        for path in (f'blobs/{blobs[1]}', 'manifests/v1'):  # unavailable content gives 503, not 404
             client.expect(503, 'GET', f'/v2/lost/app/{path}')
-        # The members of before count until they are given up: their disks may come back.
+        # The former members count until they are forgotten, because their disks may come back.
         first = again.nodes[0]
         for lost in [m['id'] for m in first.members() if m['id'] != first.id]:
             again.hansa('cluster', 'forget', lost, first.config)
@@ -273,7 +269,3 @@ class AllMachinesLost(ct.TestCase):
         self.assertEqual(client.tag('lost/app', 'v1'), (digest, False))
         for blob in blobs:
             client.blob('lost/app', blob)
-
-
-if __name__ == '__main__':
-    ct.main()

@@ -1,5 +1,5 @@
-#!/usr/bin/env python3
-"""Blobs by redirect: clients that know one node get the layers of an image from all, with tickets instead of credentials."""
+"""Tests blob redirects: a client of one node gets layers from all nodes, authorized by tickets instead of credentials.
+"""
 import base64
 import gzip
 import hashlib
@@ -11,15 +11,15 @@ import pathlib
 import random
 import shutil
 import socket
-import sys
 import tarfile
 import tempfile
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
+import pytest
+
+import cluster_testing as ct
+import hansa_testing as ht
 
 MIB = 1024 * 1024
 USER, PASSWORD = 'alice', 'secret'
@@ -31,10 +31,10 @@ class NamedCluster(ct.TestCluster):
         self.tool.up()
 
     def push(self, repository, layers, headers=None):
-        """An image of random layers through the first node, once every member's mark says that it holds it."""
+        """Pushes an image of random layers through the first node and waits until every watermark covers it."""
         client = ct.Node(self.urls[0], 30.0)
-        source = random.Random(repository)
-        plain = [archive_of(f'layer{number}', source.randbytes(size)) for number, size in enumerate(layers)]
+        rng = random.Random(repository)
+        plain = [archive_of(f'layer{number}', rng.randbytes(size)) for number, size in enumerate(layers)]
         config = json.dumps({'architecture': 'amd64', 'os': 'linux', 'seed': repository, 'config': {'Cmd': ['/bin/true']},
                              'rootfs': {'type': 'layers', 'diff_ids': [ht.sha256(layer) for layer in plain]}}).encode()
         blobs = [gzip.compress(layer, compresslevel=1, mtime=0) for layer in plain]
@@ -44,21 +44,21 @@ class NamedCluster(ct.TestCluster):
         body = json.dumps(ct.manifest_of(config, blobs)).encode()
         client.expect(201, 'PUT', f'/v2/{repository}/manifests/v1', body, {'Content-Type': ht.OCI_MANIFEST, **(headers or {})})
         path = f'/v2/{repository}/blobs/{ht.sha256(blobs[0])}'
-        asked = [ct.Node(url, 30.0) for url in self.urls]
-        # Each member sends clients to both others once it knows that they hold the layer.
-        for node in asked:
+        clients = [ct.Node(url, 30.0) for url in self.urls]
+        # A member redirects to the other two once it knows that they store the layer.
+        for node in clients:
             seen = set()
 
-            def all_hold(node=node, seen=seen):
-                answer = node.request('GET', path, None, {'Range': f'bytes=0-{MIB - 1}', **(headers or {})})
-                seen.add(answer.headers.get('Location', '').split('/v2/')[0])
+            def all_chosen(node=node, seen=seen):
+                response = node.request('GET', path, None, {'Range': f'bytes=0-{MIB - 1}', **(headers or {})})
+                seen.add(response.headers.get('Location', '').split('/v2/')[0])
                 return len(seen) == len(self.nodes)
-            self.wait(all_hold, 60, 'clients are sent to every member')
+            self.wait(all_chosen, 60, 'clients are redirected to every member')
         return blobs
 
 
 def archive_of(name, data):
-    """A tar of one file."""
+    """Returns a tar archive that contains one file."""
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode='w') as archive:
         entry = tarfile.TarInfo(name)
@@ -68,7 +68,7 @@ def archive_of(name, data):
 
 
 def installed(commands):
-    """Of clients with their arguments those that are on this machine, with their programs."""
+    """Yields (name, program, arguments) for each client in {name: arguments} that is installed."""
     for name, words in commands.items():
         pinned = ht.CLIENTS / name
         program = str(pinned) if pinned.exists() else shutil.which(name)
@@ -80,8 +80,9 @@ def credentials():
     return {'Authorization': 'Basic ' + base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}
 
 
+@pytest.mark.slow
 class Redirects(ct.TestCase):
-    def test_layers_come_from_all_nodes_also_for_unmodified_clients(self):
+    def test_layers_are_served_by_all_nodes_including_to_unmodified_clients(self):
         cluster = self.cluster(kind=NamedCluster)
         blobs = cluster.push('team/app', [2 * MIB] * 6)
         entry = ct.Node(cluster.urls[0], 30.0)
@@ -90,35 +91,35 @@ class Redirects(ct.TestCase):
         def spread():
             chosen = {name: 0 for name in by_name}
             for blob in blobs * 5:
-                answer = entry.expect((200, 307), 'GET', f'/v2/team/app/blobs/{ht.sha256(blob)}')
-                name, _, path = answer.headers.get('Location', '').partition('/v2/')
+                response = entry.expect((200, 307), 'GET', f'/v2/team/app/blobs/{ht.sha256(blob)}')
+                name, _, path = response.headers.get('Location', '').partition('/v2/')
                 chosen[name or f'http://localhost:{cluster.nodes[0].ports["http"]}'] += 1
                 if name:
-                    answer = by_name[name].expect(200, 'GET', '/v2/' + path)
-                self.assertEqual(answer.body, blob)
+                    response = by_name[name].expect(200, 'GET', '/v2/' + path)
+                self.assertEqual(response.body, blob)
             return min(chosen.values()) >= 7
-        # What the first node sent while it was the only one to hold the layers counts for some seconds.
+        # For a few seconds, the first node's load includes what it sent while it had the only replica.
         cluster.wait(spread, 60, 'each node sends at least 7 of 30 layers')
         self.clients(cluster, blobs)
-        # Nobody is sent to one that died for longer than its last sign of life counts.
+        # Redirects to a dead node must stop when its last heartbeat expires.
         cluster.kill(3)
         dead = f'http://localhost:{cluster.nodes[2].ports["http"]}'
 
-        def spared():
+        def avoids_dead_node():
             for blob in blobs * 4:
-                answer = entry.expect((200, 307), 'GET', f'/v2/team/app/blobs/{ht.sha256(blob)}')
-                name, _, path = answer.headers.get('Location', '').partition('/v2/')
+                response = entry.expect((200, 307), 'GET', f'/v2/team/app/blobs/{ht.sha256(blob)}')
+                name, _, path = response.headers.get('Location', '').partition('/v2/')
                 if name == dead:
                     return False
                 if name:
-                    answer = by_name[name].expect(200, 'GET', '/v2/' + path)
-                self.assertEqual(answer.body, blob)
+                    response = by_name[name].expect(200, 'GET', '/v2/' + path)
+                self.assertEqual(response.body, blob)
             return True
-        cluster.wait(spared, 5, 'nobody is sent to the dead any more')
+        cluster.wait(avoids_dead_node, 5, 'no client is redirected to the dead node')
 
     def clients(self, cluster, blobs):
-        """Each pulls the image through the one address that it knows, and gets parts of it from the others."""
-        home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.folder))
+        """Verifies that each installed client pulls the image through one address and follows redirects."""
+        home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.directory))
         env = dict(os.environ, HOME=str(home), XDG_RUNTIME_DIR=str(home), REGISTRY_AUTH_FILE=str(home / 'auth.json'),
                    DOCKER_CONFIG=str(home / '.docker'), XDG_DATA_HOME=str(home / '.local'), TMPDIR=str(home))
         (home / 'auth.json').write_text('{}')
@@ -133,9 +134,9 @@ class Redirects(ct.TestCase):
         }
         ran = 0
         for name, program, words in installed(commands):
-            before = entry.metrics()['hansa_redirects']
+            before = entry.metrics()['hansa_redirects_total']
             ht.run(program, *words, env=env)
-            self.assertGreater(entry.metrics()['hansa_redirects'], before, name)
+            self.assertGreater(entry.metrics()['hansa_redirects_total'], before, name)
             ran += 1
         self.assertGreaterEqual(ran, 1, 'no client is installed')
         for blob in blobs:
@@ -145,37 +146,38 @@ class Redirects(ct.TestCase):
             for file in files:
                 self.assertEqual(ht.sha256(file.read_bytes()).split(':')[1], hexadecimal)
 
-    def test_a_ticket_opens_one_private_blob_and_nothing_else(self):
-        ht.htpasswd(self.folder / 'htpasswd', {USER: PASSWORD})
+    def test_ticket_grants_access_to_one_private_blob_only(self):
+        ht.htpasswd(self.directory / 'htpasswd', {USER: PASSWORD})
         every = {'users': [USER], 'actions': ['read', 'create', 'update', 'delete']}
         cluster = self.cluster(kind=NamedCluster, extra={'http': {
-            'auth': {'htpasswd': {'path': str(self.folder / 'htpasswd')}},
+            'auth': {'htpasswd': {'path': str(self.directory / 'htpasswd')}},
             'accessControl': {'repositories': {'team/**': {'policies': [every]}, 'open': {'anonymousPolicy': ['read']}}}}})
         first, second = cluster.push('team/secret', [2 * MIB] * 2, credentials())
         cluster.push('team/other', [2 * MIB], credentials())
         entry = ct.Node(cluster.urls[0], 30.0)
         by_name = {f'http://localhost:{node.ports["http"]}': ct.Node(node.url, 30.0) for node in cluster.nodes}
 
-        def sent():
+        def redirect_target():
             for _ in range(50):
-                answer = entry.request('GET', f'/v2/team/secret/blobs/{ht.sha256(first)}', None, credentials())
-                if answer.status == 307:
-                    name, path = answer.headers['Location'].split('/v2/')
+                response = entry.request('GET', f'/v2/team/secret/blobs/{ht.sha256(first)}', None, credentials())
+                if response.status == 307:
+                    name, path = response.headers['Location'].split('/v2/')
                     return by_name[name], '/v2/' + path
-            raise AssertionError('nobody is sent anywhere')
-        node, path = sent()
+            raise AssertionError('no request was redirected')
+        node, path = redirect_target()
         self.assertEqual(node.expect(200, 'GET', path).body, first)
         self.assertEqual(node.expect(200, 'GET', path, None, {'Authorization': 'Bearer nonsense'}).body, first)
         part = node.expect(206, 'GET', path, None, {'Range': 'bytes=10-19'})
         self.assertEqual(part.body, first[10:20])
-        # Not for another digest, repository or method; and nobody is asked for a password that would not help.
+        # A ticket is invalid for another digest, repository or method. A 403 has no challenge, because a password would
+        # not help.
         for wrong in (path.replace(ht.sha256(first), ht.sha256(second)), path.replace('team/secret', 'team/other'),
                       path[:-1] + ('0' if path[-1] != '0' else '1')):
             self.assertNotIn('WWW-Authenticate', node.expect(403, 'GET', wrong).headers)
         node.expect(401, 'GET', path.split('?')[0])
         node.expect(401, 'DELETE', path)
         node.expect(401, 'GET', f'/v2/team/secret/manifests/v1?{path.split("?")[1]}')
-        # It stands for credentials and not for existence.
+        # A ticket replaces credentials, but does not give access to a deleted blob.
         manifest = entry.expect(200, 'GET', '/v2/team/secret/manifests/v1', None,
                                 {'Accept': ht.OCI_MANIFEST, **credentials()})
         digest = manifest.headers['Docker-Content-Digest']
@@ -185,7 +187,7 @@ class Redirects(ct.TestCase):
 
 
 class Recorder(threading.Thread):
-    """Stands between clients and a node's HTTP port: passes everything on and keeps the heads of requests."""
+    """A proxy in front of a node's HTTP port that records the request heads."""
 
     def __init__(self, port, target):
         super().__init__(daemon=True)
@@ -197,10 +199,10 @@ class Recorder(threading.Thread):
                 client, _ = self.listener.accept()
             except OSError:
                 return
-            threading.Thread(target=self.pass_on, args=(client,), daemon=True).start()
+            threading.Thread(target=self.forward, args=(client,), daemon=True).start()
 
-    def pass_on(self, client):
-        """One request a connection: the answer is made to close it."""
+    def forward(self, client):
+        """Forwards one request, adding `Connection: close` so that the node ends the connection."""
         with client, socket.create_connection(('127.0.0.1', self.target)) as node:
             head = b''
             while b'\r\n\r\n' not in head:
@@ -218,7 +220,7 @@ class Recorder(threading.Thread):
 
 
 class BehindRecorders(ct.tool.Node):
-    """Clients are sent to its recorder, by a name; who knows the node itself names it by its address."""
+    """A node that advertises its Recorder by host name. Direct clients use the node's IP address instead."""
 
     def write_config(self):
         self.recorder_port = ct.tool.free_ports(1)[0]
@@ -242,12 +244,12 @@ class RecordedCluster(NamedCluster):
 
 
 class PrivateCluster(RecordedCluster):
-    """Two users with repositories of their own, and one that everybody may read."""
+    """A cluster with two users, a private repository for each, and a public repository."""
 
-    def __init__(self, folder):
-        every, file = ['read', 'create', 'update', 'delete'], folder.parent / 'htpasswd'
+    def __init__(self, directory):
+        every, file = ['read', 'create', 'update', 'delete'], directory.parent / 'htpasswd'
         ht.htpasswd(file, {USER: PASSWORD, 'bob': 'word'})
-        super().__init__(folder, extra={'http': {
+        super().__init__(directory, extra={'http': {
             'auth': {'htpasswd': {'path': str(file)}},
             'accessControl': {'repositories': {
                 'team/**': {'policies': [{'users': [USER], 'actions': every}]},
@@ -256,10 +258,10 @@ class PrivateCluster(RecordedCluster):
 
 
 class Private(ct.SharedCluster):
-    """What one has the other cannot get, whatever he knows and whomever he asks."""
+    """Tests that one user cannot get another user's content through any node."""
     kind = PrivateCluster
 
-    def test_a_private_blob_cannot_be_had_by_knowing_its_digest(self):
+    def test_knowing_the_digest_gives_no_access_to_a_private_blob(self):
         cluster = self.cluster
         secret, = cluster.push('team/secret', [2 * MIB], credentials())
         digest, bob = ht.sha256(secret), {'Authorization': 'Basic ' + base64.b64encode(b'bob:word').decode()}
@@ -269,48 +271,49 @@ class Private(ct.SharedCluster):
             for method in ('GET', 'HEAD'):
                 node.expect(401, method, f'/v2/team/secret/blobs/{digest}')
                 node.expect(403, method, f'/v2/team/secret/blobs/{digest}', None, bob)
-                node.expect(404, method, f'/v2/open/app/blobs/{digest}')  # where anybody may read
+                node.expect(404, method, f'/v2/open/app/blobs/{digest}')  # a public repository
                 node.expect(404, method, f'/v2/open/app/blobs/{digest}', None, bob)
                 node.expect((401, 404), method, f'/v2/bobs/app/blobs/{digest}')
-            # Not by a mount, with or without the name of where it is: the bytes are asked for.
+            # A mount, with or without a source repository, falls back to an upload.
             for source in ('&from=team/secret', ''):
                 node.expect(202, 'POST', f'/v2/bobs/app/blobs/uploads/?mount={digest}{source}', None, bob)
-            # Nor by a manifest that names it.
+            # A manifest that references the blob is rejected.
             manifest = {'schemaVersion': 2, 'mediaType': ht.OCI_MANIFEST, 'config': ht.descriptor(ht.OCI_CONFIG, b'known'),
                         'layers': [ht.descriptor(ht.OCI_LAYER, secret)]}
             node.expect((400, 404), 'PUT', '/v2/open/app/manifests/v1', json.dumps(manifest).encode(),
                         {'Content-Type': ht.OCI_MANIFEST, **bob})
             node.expect(404, 'GET', f'/v2/bobs/app/blobs/{digest}', None, bob)
 
-    def test_a_token_of_one_member_is_taken_by_all(self):
-        """Docker sends each request to another member where a balancer stands before them."""
+    def test_token_from_one_member_is_accepted_by_all(self):
+        """Behind a load balancer, each of Docker's requests can reach a different member."""
         members = self.cluster.clients(30.0)
         for login in (credentials(), {}):
-            answer = members[0].expect(200, 'GET', '/v2/_hansa/token', None, login)
-            bearer = {'Authorization': f'Bearer {json.loads(answer.body)["token"]}'}
+            response = members[0].expect(200, 'GET', '/v2/_hansa/token', None, login)
+            bearer = {'Authorization': f'Bearer {json.loads(response.body)["token"]}'}
             for node in members:
                 node.expect(404 if login else 401, 'GET', '/v2/team/none/manifests/v1', None, bearer)
                 node.expect(200, 'GET', '/v2/', None, bearer)
 
-    def test_a_ticket_that_has_expired_opens_nothing(self):
+    def test_expired_or_forged_ticket_is_rejected(self):
         cluster = self.cluster
         secret, = cluster.push('team/timed', [2 * MIB], credentials())
         digest, now = ht.sha256(secret), int(time.time())
         key = json.loads((cluster.nodes[0].data / 'cluster/cluster.json').read_text())['secret']
         for node in cluster.clients(30.0):
-            ask = lambda status, until, n=node: n.expect(  # noqa: E731
+            fetch = lambda status, until, n=node: n.expect(  # noqa: E731
                 status, 'GET', f'/v2/team/timed/blobs/{digest}?ticket={ticket(key, "team/timed", digest, until)}')
-            self.assertEqual(ask(200, now + 60).body, secret)
-            self.assertIn(b'expired', ask(403, now - 1).body)
-            ask(403, now + 3600)  # of a clock that is far ahead
+            self.assertEqual(fetch(200, now + 60).body, secret)
+            self.assertIn(b'expired', fetch(403, now - 1).body)
+            fetch(403, now + 3600)  # as if issued by a node whose clock is far ahead
         forged = ticket('0' * len(key), 'team/timed', digest, now + 60)
         node.expect(403, 'GET', f'/v2/team/timed/blobs/{digest}?ticket={forged}')
 
-    def test_unmodified_clients_send_no_credentials_to_where_they_are_sent(self):
+    def test_unmodified_clients_send_no_credentials_to_redirect_targets(self):
         cluster = self.cluster
         cluster.push('team/app', [2 * MIB] * 6, credentials())
-        image = f'127.0.0.1:{cluster.nodes[0].ports["http"]}/team/app:v1'  # another host than where clients are sent
-        home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.folder))
+        # a different host name from the redirect targets
+        image = f'127.0.0.1:{cluster.nodes[0].ports["http"]}/team/app:v1'
+        home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.directory))
         env = dict(os.environ, HOME=str(home), XDG_RUNTIME_DIR=str(home), REGISTRY_AUTH_FILE=str(home / 'auth.json'),
                    DOCKER_CONFIG=str(home / '.docker'), XDG_DATA_HOME=str(home / '.local'), TMPDIR=str(home))
         auth = json.dumps({'auths': {image.split('/')[0]: {'auth': base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()}}})
@@ -328,13 +331,13 @@ class Private(ct.SharedCluster):
                 recorder.heads.clear()
             heads = []
 
-            def sent_elsewhere(name=name, words=words, program=program, heads=heads):
-                # Where the others are busy, the first node sends it all itself.
+            def redirected(name=name, words=words, program=program, heads=heads):
+                # If the other nodes are busy, the first node serves every layer itself.
                 out = tempfile.mkdtemp(prefix=f'{name}-', dir=home)
                 ht.run(program, *[word.replace('OUT', f'{out}/image') for word in words], env=env)
                 heads[:] = [head for recorder in cluster.recorders for head in recorder.heads]
                 return heads
-            cluster.wait(sent_elsewhere, 60, f'{name} is sent to another node')
+            cluster.wait(redirected, 60, f'{name} is redirected to another node')
             for head in heads:
                 self.assertNotIn('authorization:', head.lower(), name)
                 self.assertIn('?ticket=', head.split('\r\n')[0], name)
@@ -343,11 +346,7 @@ class Private(ct.SharedCluster):
 
 
 def ticket(key, repository, digest, until):
-    """As a member gives it (src/registry/ticket.h)."""
+    """Returns a ticket in the format that members issue (src/registry/ticket.h)."""
     expiry = f'{until:x}'
     mac = hmac.new(key.encode(), f'hansa ticket\n{repository}\n{digest}\n{expiry}'.encode(), hashlib.sha256).hexdigest()
     return f'{expiry}.{mac}'
-
-
-if __name__ == '__main__':
-    ct.main()

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""./dev cluster: what it prints, what it refuses, that it leaves nothing behind; a single node's data taken along."""
+"""Tests the output, errors and cleanup of ./dev cluster, and the conversion of a single node into a cluster."""
 import json
 import os
 import pathlib
@@ -9,9 +8,10 @@ import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
+import pytest
+
+import cluster_testing as ct
+import hansa_testing as ht
 
 SCRIPT = ht.ROOT / 'tools/cluster.py'
 ENVIRONMENT = {**os.environ, 'HANSA_BINARY': str(ht.BINARY)}
@@ -22,10 +22,11 @@ def script(*words, check=True):
     return ht.run(sys.executable, SCRIPT, *words, env=ENVIRONMENT, check=check)
 
 
+@pytest.mark.slow
 class Script(ct.TestCase):
     def setUp(self):
         super().setUp()
-        self.dir = self.folder / 'cluster'
+        self.dir = self.directory / 'cluster'
         self.addCleanup(lambda: self.dir.exists() and script('down', '--dir', self.dir, check=False))
 
     def test_up_push_kill_start_down(self):
@@ -40,7 +41,7 @@ class Script(ct.TestCase):
         for blob in blobs:
             two.blob('script/app', blob)
 
-        self.refuses('runs already', 'up')
+        self.refuses('is already running', 'up')
         self.refuses('no node 7', 'kill', '7')
         script('kill', nodes[1]['id'], '--dir', self.dir)
         self.assertIn('stopped', script('status', '--dir', self.dir).stdout)
@@ -49,9 +50,9 @@ class Script(ct.TestCase):
         self.assertEqual(ct.Node(nodes[1]['url']).tag('script/app', 'v1'), (digest, False))
 
         script('down', '--dir', self.dir)
-        left = [(pid, words) for pid, words in ct.tool.living() if any(str(self.dir) in word for word in words)]
+        left = [(pid, words) for pid, words in ct.tool.running_processes() if any(str(self.dir) in word for word in words)]
         self.assertEqual([words for pid, words in left if pid != os.getpid() and 'cluster.py' not in ' '.join(words)], [])
-        # The same folder again is the same cluster.
+        # Starting in the same directory restarts the same cluster.
         self.refuses('3 nodes, not 2', 'up', '--nodes', '2')
         again = json.loads(script('up', '--json', '--dir', self.dir).stdout)['nodes']
         self.assertEqual([node['id'] for node in again], [node['id'] for node in nodes])
@@ -59,11 +60,11 @@ class Script(ct.TestCase):
         script('down', '--wipe', '--dir', self.dir)
         self.assertFalse(self.dir.exists())
 
-    def test_clear_words_for_what_is_in_the_way(self):
+    def test_errors_explain_what_is_wrong(self):
         self.refuses('no cluster in', 'down')
         self.dir.mkdir()
-        (self.dir / 'something').write_text('of mine')
-        self.refuses('holds something that is no cluster', 'up')
+        (self.dir / 'something').write_text('unrelated file')
+        self.refuses('is not empty and contains no cluster', 'up')
         shutil.rmtree(self.dir)
         for name, what in [('HANSA_BINARY', './dev build'), ('HANSA_ETCD', 'etcd-server')]:
             done = subprocess.run([sys.executable, SCRIPT, 'up', '--dir', self.dir], capture_output=True, text=True,
@@ -87,12 +88,12 @@ class Script(ct.TestCase):
 
 
 class FromASingleNode(ct.TestCase):
-    def test_a_single_nodes_data_is_kept_when_it_founds_a_cluster(self):
-        cluster = ct.TestCluster(self.folder / 'cluster')
+    def test_single_node_keeps_its_data_when_it_bootstraps_a_cluster(self):
+        cluster = ct.TestCluster(self.directory / 'cluster')
         self.addCleanup(cluster.stop)
         cluster.tool.prepare(3)
         first = cluster.nodes[0]
-        single = ht.Server(self.folder / 'single', root=first.data)
+        single = ht.Server(self.directory / 'single', root=first.data)
         with single:
             digests = {f'v{n}': single.push_image('old/app', f'v{n}', seed=n) for n in range(20)}
             single.request('DELETE', '/v2/old/app/manifests/v3')
@@ -112,14 +113,14 @@ class FromASingleNode(ct.TestCase):
         cluster.clients()[2].push_image('old/app', 'new')
 
 
-class BesideTheSystemsEtcd(ct.TestCase):
-    def test_an_etcd_on_the_usual_ports_is_not_disturbed(self):
+class SystemEtcd(ct.TestCase):
+    def test_etcd_on_the_default_ports_is_not_disturbed(self):
         with socket.socket() as probe:
             if probe.connect_ex(('127.0.0.1', 2379)) == 0:
-                raise unittest.SkipTest('something that is not ours listens on 2379')
+                raise unittest.SkipTest('another process is listening on port 2379')
         if not os.access(SYSTEM_ETCD, os.X_OK):
-            raise unittest.SkipTest(f'{SYSTEM_ETCD} is not there')
-        etcd = subprocess.Popen([SYSTEM_ETCD, '--data-dir', str(self.folder / 'system')], stdout=subprocess.DEVNULL,
+            ht.missing_tool(f'{SYSTEM_ETCD} is not installed')
+        etcd = subprocess.Popen([SYSTEM_ETCD, '--data-dir', str(self.directory / 'system')], stdout=subprocess.DEVNULL,
                                 stderr=subprocess.DEVNULL)
         self.addCleanup(etcd.wait)
         self.addCleanup(etcd.terminate)
@@ -132,7 +133,3 @@ class BesideTheSystemsEtcd(ct.TestCase):
         self.assertEqual(ct.tool.get(health)[0], 200)
         metrics = ct.tool.get('http://127.0.0.1:2379/metrics')[1].decode()
         self.assertIn('\netcd_debugging_mvcc_keys_total 0\n', metrics)
-
-
-if __name__ == '__main__':
-    ct.main()

@@ -1,25 +1,18 @@
-#!/usr/bin/env python3
-"""The tag workload and its judge where the answer is known: one node is linearizable, two strangers are not.
+"""Tests the tag workload and its checker on known cases: one node is linearizable, two unrelated nodes are not.
 
-HANSA_SEED: another course of events.
+HANSA_SEED: random seed.
 """
 import os
-import pathlib
 import signal
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import hansa_testing as ht  # noqa: E402
-import porcupine  # noqa: E402
-from tags_workload import Fault, Workload  # noqa: E402
+import hansa_testing as ht
+import porcupine
+from tags_workload import Fault, Workload
 
 SEED = os.environ.get('HANSA_SEED', '1')
 
 
-class OfOneNode(ht.TestCase):
-    """The workload and its judge, where the answer is known."""
-
+class StandaloneNodes(ht.TestCase):
     def test_a_single_node_is_linearizable(self):
         report = Workload([f'http://127.0.0.1:{self.server().port}'], 600, seed=SEED).run()
         print(report.text())
@@ -42,19 +35,15 @@ class OfOneNode(ht.TestCase):
         report = Workload([url], 600, faults, seed=SEED).run()
         print(report.text())
         self.assertTrue(report.is_good(), report.text())
-        self.assertGreater(report.unknown + report.refused, 0, 'the faults hurt nobody')
+        self.assertGreater(report.unknown + report.refused, 0, 'the faults did not affect any request')
 
-    def test_nodes_that_know_nothing_of_each_other_are_found_out(self):
+    def test_unrelated_nodes_are_detected_as_not_linearizable(self):
         urls = [f'http://127.0.0.1:{self.server(name).port}' for name in ('one', 'two')]
         workload = Workload(urls, 300, seed=SEED)
         report = workload.run()
         self.assertGreater(len(report.illegal), 10)
         self.assertGreater(len(report.lost), 10)
-        verdict = porcupine.judge(workload.journal.histories)
+        verdict = porcupine.check(workload.journal.histories)
         if verdict:
             self.assertEqual(verdict.undecided, [])
             self.assertEqual(sorted(verdict.illegal), sorted(report.illegal), 'the two checkers do not agree')
-
-
-if __name__ == '__main__':
-    ht.main()

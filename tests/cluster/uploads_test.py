@@ -1,27 +1,25 @@
-#!/usr/bin/env python3
-"""Chunked uploads whose node is killed or hangs: the client goes on through the others, where they say that it stands."""
-import pathlib
+"""Tests that a client can resume a chunked upload through other nodes when its node is killed or hangs."""
 import random
 import socket
-import sys
 import time
 import urllib.parse
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
+import pytest
+
+import cluster_testing as ct
+import hansa_testing as ht
 
 CHUNK = 1_000_000
-PATIENCE = 30.0  # seconds until an upload must go on
+RESUME_TIMEOUT = 30.0  # seconds within which an upload must resume
 REPOSITORY = 'team/app'
 
 
 class Upload:
-    """One upload as a client that resumes does it: ranges, and a look at where it stands after every trouble."""
+    """A resumable upload. Sends chunks with Content-Range and queries the offset after every failure."""
 
     def __init__(self, nodes, data):
         self.nodes, self.data, self.digest = nodes, data, ht.sha256(data)
-        self.acknowledged, self.asked = 0, 0
+        self.acknowledged, self.queries = 0, 0
         self.location = nodes[0].expect(202, 'POST', f'/v2/{REPOSITORY}/blobs/uploads/').headers['Location']
 
     def use(self, nodes):
@@ -36,62 +34,62 @@ class Upload:
         return end, {'Content-Range': f'{start}-{end - 1}', 'Content-Type': 'application/octet-stream'}
 
     def send_chunk(self, start):
-        """The next byte, or None: it is not known now."""
+        """Sends one chunk. Returns the next offset, or None if it is unknown."""
         end, headers = self.range_at(start)
         try:
-            answer = self.next_node().request('PATCH', self.location, self.data[start:end], headers)
+            response = self.next_node().request('PATCH', self.location, self.data[start:end], headers)
         except ct.NO_ANSWER:
             return None
-        assert answer.status in (202, 416, 429, 503), f'{answer.status}: {answer.body[:300]}'
-        if answer.status == 202:
-            self.acknowledged = received(answer)
-        return received(answer) if answer.status in (202, 416) else None
+        assert response.status in (202, 416, 429, 503), f'{response.status}: {response.body[:300]}'
+        if response.status == 202:
+            self.acknowledged = received(response)
+        return received(response) if response.status in (202, 416) else None
 
-    def stands_at(self):
-        """What the nodes say after a trouble; never less than was acknowledged."""
-        until = time.monotonic() + PATIENCE
+    def query_offset(self):
+        """Returns the offset that the cluster reports, and checks that it covers all acknowledged bytes."""
+        until = time.monotonic() + RESUME_TIMEOUT
         while True:
-            self.asked += 1
+            self.queries += 1
             try:
-                answer = self.next_node().request('GET', self.location)
-                assert answer.status in (204, 429, 503), f'{answer.status}: {answer.body[:300]}'
-                if answer.status == 204:
-                    at = received(answer)
-                    assert at >= self.acknowledged, f'{at} bytes, and {self.acknowledged} were acknowledged'
+                response = self.next_node().request('GET', self.location)
+                assert response.status in (204, 429, 503), f'{response.status}: {response.body[:300]}'
+                if response.status == 204:
+                    at = received(response)
+                    assert at >= self.acknowledged, f'the upload is at {at} bytes, but {self.acknowledged} were acknowledged'
                     return at
             except ct.NO_ANSWER:
                 pass
-            assert time.monotonic() < until, f'the upload does not go on: {answer.body[:500]}'
+            assert time.monotonic() < until, f'the upload did not resume: {response.body[:500]}'
             time.sleep(0.1)
 
     def send_to(self, end):
-        at = self.stands_at() if self.acknowledged else 0
+        at = self.query_offset() if self.acknowledged else 0
         while at < end:
             sent = self.send_chunk(at)
-            at = self.stands_at() if sent is None else sent
+            at = self.query_offset() if sent is None else sent
 
     def finish(self):
-        until = time.monotonic() + PATIENCE
+        until = time.monotonic() + RESUME_TIMEOUT
         while True:
             self.send_to(len(self.data))
             try:
-                answer = self.next_node().request('PUT', f'{self.location}?digest={self.digest}')
-                if answer.status == 201:
+                response = self.next_node().request('PUT', f'{self.location}?digest={self.digest}')
+                if response.status == 201:
                     return
-                assert answer.status in (429, 503), f'{answer.status}: {answer.body[:300]}'
+                assert response.status in (429, 503), f'{response.status}: {response.body[:300]}'
             except ct.NO_ANSWER:
                 pass
-            assert time.monotonic() < until, 'the upload does not end'
+            assert time.monotonic() < until, 'the upload did not complete'
             time.sleep(0.1)
 
 
-def received(answer):
-    last = int(answer.headers['Range'].split('-')[1])
+def received(response):
+    last = int(response.headers['Range'].split('-')[1])
     return 0 if last == 0 else last + 1
 
 
 def send_half(node, upload, start):
-    """A chunk of which only the half is sent; the connection stays open."""
+    """Sends the first half of a chunk and returns the open connection."""
     end, headers = upload.range_at(start)
     parts = urllib.parse.urlsplit(node.url)
     connection = socket.create_connection((parts.hostname, parts.port), timeout=10)
@@ -101,25 +99,26 @@ def send_half(node, upload, start):
     return connection
 
 
+@pytest.mark.slow
 class Uploads(ct.TestCase):
     def setUp(self):
         super().setUp()
-        self.kluster = self.cluster()
-        self.nodes = self.kluster.clients(30.0)
+        self.running = self.cluster()
+        self.nodes = self.running.clients(30.0)
 
-    def check_whole(self, upload, numbers):
+    def check_intact(self, upload, numbers):
         for number in numbers:
             self.nodes[number - 1].blob(REPOSITORY, upload.digest)
-        holders = [node for node in self.kluster.nodes if ct.holds(node, upload.digest)]
-        self.assertGreaterEqual(len(holders), 2)
+        replicas = [node for node in self.running.nodes if ct.has_blob(node, upload.digest)]
+        self.assertGreaterEqual(len(replicas), 2)
 
-    def test_an_upload_outlives_its_node(self):
-        """The node that opened it is killed between two chunks, in the middle of one, and before its end."""
-        source = random.Random(1)
+    def test_upload_survives_the_death_of_its_node(self):
+        """Kills the node that started the upload between chunks, during a chunk, and before the final PUT."""
+        rng = random.Random(1)
         for number, moment in enumerate(['between', 'middle here', 'middle there', 'before the end', 'first chunk']):
             with self.subTest(moment):
                 first, others = self.nodes[0], self.nodes[1:]
-                upload = Upload(self.nodes, source.randbytes(5 * CHUNK + number))
+                upload = Upload(self.nodes, rng.randbytes(5 * CHUNK + number))
                 upload.send_to(0 if moment == 'first chunk' else len(upload.data) if 'end' in moment else 2 * CHUNK)
                 upload.use(others)
                 half = None
@@ -129,55 +128,51 @@ class Uploads(ct.TestCase):
                     upload.use([first])
                     upload.send_to(CHUNK)
                     upload.use(others)
-                self.kluster.kill(1)
+                self.running.kill(1)
                 first.close()
                 upload.finish()
                 if half:
                     half.close()
-                self.check_whole(upload, (2, 3))
-                self.kluster.start(1)
-                self.kluster.wait_ready()
-                self.check_whole(upload, (1, 2, 3))
+                self.check_intact(upload, (2, 3))
+                self.running.start(1)
+                self.running.wait_ready()
+                self.check_intact(upload, (1, 2, 3))
 
-    def test_a_node_that_hangs_is_passed_over_and_gives_way_when_it_wakes_up(self):
+    def test_upload_moves_away_from_a_hung_node_which_defers_when_it_resumes(self):
         first, others = self.nodes[0], self.nodes[1:]
         upload = Upload(self.nodes, random.Random(2).randbytes(5 * CHUNK))
         upload.send_to(2 * CHUNK)
         upload.use(others)
-        with self.kluster.paused(self.kluster.nodes[0].pid):
+        with self.running.paused(self.running.nodes[0].pid):
             upload.send_to(4 * CHUNK)
-        # Through the one that slept, which has an older part of it.
+        # Finish through the node that was paused, which has an outdated prefix of the upload.
         upload.use([first])
         upload.finish()
-        self.check_whole(upload, (1, 2, 3))
+        self.check_intact(upload, (1, 2, 3))
 
-    def test_a_node_that_was_killed_passes_the_upload_on_when_it_is_back(self):
+    def test_restarted_node_forwards_an_upload_that_moved(self):
         first, others = self.nodes[0], self.nodes[1:]
         upload = Upload(self.nodes, random.Random(3).randbytes(5 * CHUNK))
         upload.send_to(2 * CHUNK)
-        self.kluster.kill(1)
+        self.running.kill(1)
         first.close()
         upload.use(others)
         upload.send_to(4 * CHUNK)
-        self.kluster.start(1)
-        self.kluster.wait_ready()
+        self.running.start(1)
+        self.running.wait_ready()
         upload.use([first])
-        self.assertEqual(upload.stands_at(), 4 * CHUNK)
+        self.assertEqual(upload.query_offset(), 4 * CHUNK)
         upload.finish()
-        self.check_whole(upload, (1, 2, 3))
+        self.check_intact(upload, (1, 2, 3))
 
-    def test_what_nobody_has_is_not_found(self):
+    def test_empty_upload_is_not_found_after_its_node_dies(self):
         upload = Upload(self.nodes, b'nothing of it was sent')
-        self.kluster.kill(1)
+        self.running.kill(1)
         seen = set()
 
-        def answer():
+        def response():
             status = self.nodes[1].request('GET', upload.location).status
             seen.add(status)
             return status == 404
-        self.kluster.wait(answer, PATIENCE, 'an upload without bytes ends with its node')
+        self.running.wait(response, RESUME_TIMEOUT, 'the empty upload is reported as unknown')
         self.assertLessEqual(seen, {404, 503})
-
-
-if __name__ == '__main__':
-    ct.main()

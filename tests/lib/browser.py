@@ -1,4 +1,4 @@
-"""A headless Chromium, driven through chromium-driver by plain HTTP (W3C WebDriver). Standard library only."""
+"""Drives a headless Chromium through chromium-driver, using the W3C WebDriver protocol over plain HTTP."""
 import http.client
 import json
 import os
@@ -7,24 +7,23 @@ import shutil
 import subprocess
 import tempfile
 import time
-import unittest
 
 import hansa_testing as ht
 
 START_SECONDS = 30
 WAIT_SECONDS = 30
-FOLDERS = '/usr/bin:/usr/lib/chromium'  # where Debian's packages put the programs
+DIRECTORIES = '/usr/bin:/usr/lib/chromium'  # where Debian installs the programs
 
 
 class Browser:
-    """One browser with its own empty profile. Use as a context manager, or stop() it."""
+    """A browser with its own empty profile. Use it as a context manager, or call start() and stop()."""
 
     def __init__(self):
-        path = f'{os.environ.get("PATH", "")}:{FOLDERS}'
+        path = f'{os.environ.get("PATH", "")}:{DIRECTORIES}'
         self.driver, self.chromium = shutil.which('chromedriver', path=path), shutil.which('chromium', path=path)
         if not self.driver or not self.chromium:
-            raise unittest.SkipTest('there is no chromium; apt-get install chromium chromium-driver')
-        self.process, self.session, self.folder = None, None, pathlib.Path(tempfile.mkdtemp(prefix='hansa-browser-'))
+            ht.missing_tool('chromium is not installed; apt-get install chromium chromium-driver')
+        self.process, self.session, self.directory = None, None, pathlib.Path(tempfile.mkdtemp(prefix='hansa-browser-'))
         self.port = ht.free_port()
 
     def __enter__(self):
@@ -35,17 +34,17 @@ class Browser:
         self.stop()
 
     def start(self):
-        environment = {**os.environ, 'HOME': str(self.folder), 'TMPDIR': str(self.folder)}
-        with open(self.folder / 'driver.log', 'wb') as log:
+        environment = {**os.environ, 'HOME': str(self.directory), 'TMPDIR': str(self.directory)}
+        with open(self.directory / 'driver.log', 'wb') as log:
             self.process = subprocess.Popen([self.driver, f'--port={self.port}'], stdout=log, stderr=log, env=environment)
         wait_for(self.ready, START_SECONDS, self.log)
-        # Only pages of this test are opened; root has no sandbox, and containers little shared memory.
+        # The sandbox does not work as root, and only test pages are opened. Containers have little shared memory.
         arguments = ['--headless=new', '--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu', '--no-first-run',
-                     f'--user-data-dir={self.folder / "profile"}', '--window-size=1280,1400']
+                     f'--user-data-dir={self.directory / "profile"}', '--window-size=1280,1400']
         options = {'binary': self.chromium, 'args': arguments}
         wanted = {'browserName': 'chrome', 'goog:chromeOptions': options, 'goog:loggingPrefs': {'browser': 'ALL'}}
-        answer = self.call('POST', '/session', {'capabilities': {'alwaysMatch': wanted}})
-        self.session = answer['sessionId']
+        response = self.call('POST', '/session', {'capabilities': {'alwaysMatch': wanted}})
+        self.session = response['sessionId']
 
     def stop(self):
         try:
@@ -57,10 +56,10 @@ class Browser:
         if self.process:
             self.process.kill()
             self.process.wait()
-        shutil.rmtree(self.folder, ignore_errors=True)
+        shutil.rmtree(self.directory, ignore_errors=True)
 
     def log(self):
-        return (self.folder / 'driver.log').read_text(errors='replace')[-3000:]
+        return (self.directory / 'driver.log').read_text(errors='replace')[-3000:]
 
     def ready(self):
         try:
@@ -73,18 +72,18 @@ class Browser:
         try:
             text = None if body is None else json.dumps(body)
             connection.request(method, path, text, {'Content-Type': 'application/json'})
-            answer = connection.getresponse()
-            value = json.loads(answer.read())['value']
+            response = connection.getresponse()
+            value = json.loads(response.read())['value']
         finally:
             connection.close()
-        assert answer.status == 200, f'{method} {path}: {answer.status} {value}'
+        assert response.status == 200, f'{method} {path}: {response.status} {value}'
         return value
 
     def open(self, url):
         self.call('POST', f'/session/{self.session}/url', {'url': url})
 
     def window(self):
-        """Another window, which is the current one then."""
+        """Opens a new window, switches to it and returns its handle."""
         handle = self.call('POST', f'/session/{self.session}/window/new', {'type': 'window'})['handle']
         self.use(handle)
         return handle
@@ -96,27 +95,27 @@ class Browser:
         self.call('POST', f'/session/{self.session}/window', {'handle': handle})
 
     def run(self, script, *arguments):
-        """What the script returns; it is the body of a function."""
+        """Runs `script` as the body of a JavaScript function and returns its result."""
         return self.call('POST', f'/session/{self.session}/execute/sync', {'script': script, 'args': list(arguments)})
 
-    def complaints(self):
-        """What the page has written to its console since the last call, refused requests apart."""
+    def console_messages(self):
+        """Returns the console messages of the page since the last call, except for network errors."""
         entries = self.call('POST', f'/session/{self.session}/se/log', {'type': 'browser'})
         return [entry['message'] for entry in entries if entry.get('source') != 'network']
 
     def wait(self, script, *arguments, what, seconds=WAIT_SECONDS):
-        """Until the script returns something true, which is returned."""
+        """Polls `script` until it returns a truthy value, and returns that value."""
         result = [None]
 
-        def holds():
+        def satisfied():
             result[0] = self.run(script, *arguments)
             return bool(result[0])
-        wait_for(holds, seconds, lambda: f'{what}\n{self.run("return document.body.innerText")[:3000]}\n{self.complaints()}')
+        wait_for(satisfied, seconds, lambda: f'{what}\n{self.run("return document.body.innerText")[:3000]}\n{self.console_messages()}')
         return result[0]
 
 
 def wait_for(condition, seconds, explain):
     end = time.monotonic() + seconds
     while not condition():
-        assert time.monotonic() < end, f'not within {seconds} s: {explain()}'
+        assert time.monotonic() < end, f'timed out after {seconds} s waiting for: {explain()}'
         time.sleep(0.05)

@@ -1,11 +1,12 @@
-"""A wall clock that a file sets, for processes started with its environment (libfaketime). Monotonic clocks stay true.
+"""A fake wall clock for child processes, based on libfaketime and controlled through a file.
 
-A static program (etcd) is not caught, and a program built for the thread sanitizer hangs at its start.
+Monotonic clocks and statically linked programs such as etcd are not affected. A ThreadSanitizer build hangs at startup
+under libfaketime.
 """
 import pathlib
 
 LIBRARY = next(iter(sorted(pathlib.Path('/usr/lib').glob('*/faketime/libfaketimeMT.so.1'))), None)
-SECONDS = 1  # after which a process sees that the clock was set
+SECONDS = 1  # time until a process sees a new offset
 
 
 class FakeClock:
@@ -14,13 +15,13 @@ class FakeClock:
         self.set('+0')
 
     def set(self, offset):
-        """Before (-) or after the true time: '+20d', '-50m', '+0'."""
+        """Sets the offset from real time, for example '+20d', '-50m' or '+0'."""
         new = self.file.with_suffix('.new')
         new.write_text(offset + '\n')
         new.replace(self.file)
 
     def environment(self):
-        """Empty where the library is not there."""
+        """Returns the environment variables that make a process use this clock, or {} if libfaketime is missing."""
         if not LIBRARY:
             return {}
         return {'LD_PRELOAD': str(LIBRARY), 'FAKETIME_TIMESTAMP_FILE': str(self.file), 'FAKETIME_DONT_FAKE_MONOTONIC': '1',

@@ -1,44 +1,46 @@
-"""Is what clients of a tag were told one order of events? A linearizability checker for registers.
+"""A linearizability checker for registers, used on the history of each tag.
 
-A history is a list of operations on one register (a tag): put a value, delete, get. Each was called at one moment and
-returned at another; it must have taken effect at one point between the two. A write without a clear answer (UNKNOWN)
-happened at any point after its call, or never. A get without an answer says nothing and is left out.
+A history is a list of put, delete and get operations on one register. Each operation must take effect at a single point
+between its call and its return. A write with an UNKNOWN outcome may take effect at any point after its call, or never.
+A get without a response carries no information and is ignored.
 
-check(history) says whether an order exists that explains every answer, and else names the operations that cannot be
-explained. It is exact, in both directions:
-  - where every value is put at most once and nothing is deleted, by intervals (Gibbons and Korach, 1997): the cluster
-    of a value is its put and the gets that saw it. Sorting makes it fit for millions of operations.
-  - else by search: a sweep over calls and returns that keeps every state that some order allows (value, operations under
-    way that have happened), merged when equal. An operation is placed only when a return demands it; gets are placed
-    as soon as they fit. More than MAX_STATES at once is an Undecided, never a verdict.
+check(history) decides whether some order explains every response. If none does, it reports the offending operations.
+Both of its algorithms are exact:
+  - If every value is put at most once and there are no deletes, it compares intervals (Gibbons and Korach, 1997). The
+    "cluster" of a value is its put and the gets that returned it. This only needs sorting, so it scales to millions of
+    operations.
+  - Otherwise it searches. It processes calls and returns in time order and keeps the set of all reachable states (the
+    value, and which pending operations have taken effect). A write is placed only when a return requires it, and a get
+    as soon as it fits. With more than MAX_STATES states, it raises Undecided rather than give a verdict.
 """
 import bisect
 import dataclasses
 import math
 
 PUT, GET, DELETE = 'put', 'get', 'delete'
-CREATE = 'create'  # a put that was told that nothing was there; one of unknown outcome counts as a put
-ABSENT = None  # what a get of a tag that is not there returns
-UNKNOWN = math.inf  # the moment of return of a write whose outcome is not known
+# a put that succeeded on condition that the tag was absent; with an unknown outcome it counts as a PUT
+CREATE = 'create'
+ABSENT = None  # the value of a tag that does not exist
+UNKNOWN = math.inf  # the return time of a write whose outcome is unknown
 MAX_STATES = 200_000
 
 
 class Undecided(Exception):
-    """The search grew past its limit."""
+    """The search exceeded MAX_STATES."""
 
 
 @dataclasses.dataclass(frozen=True, eq=False)
 class Operation:
     kind: str
-    value: object  # put: the new one, get: the one seen, delete: ABSENT
+    value: object  # the value written by a put or returned by a get; ABSENT for a delete
     call: float
     end: float = UNKNOWN
-    who: str = ''  # for the reader of a verdict: client, node, request
+    origin: str = ''  # the client and node, shown in verdicts
 
     def __str__(self):
-        end = 'no answer' if self.end == UNKNOWN else f'{self.end:.6f}'
+        end = 'no response' if self.end == UNKNOWN else f'{self.end:.6f}'
         value = '' if self.kind == DELETE else f' {self.value}'
-        return f'{self.call:.6f} .. {end}: {self.kind}{value}{" by " + self.who if self.who else ""}'
+        return f'{self.call:.6f} .. {end}: {self.kind}{value}{" by " + self.origin if self.origin else ""}'
 
     @property
     def written(self):
@@ -59,7 +61,7 @@ class Verdict:
 
 
 def check(history, initial=ABSENT):
-    """The verdict on one register's history. `initial`: its value before the first operation."""
+    """Returns the Verdict for one register's history. `initial` is its value before the first operation."""
     operations = [o for o in history if o.kind != GET or o.end != UNKNOWN]
     for o in operations:
         if o.call > o.end:
@@ -72,7 +74,7 @@ def check(history, initial=ABSENT):
 
 
 def check_all(histories, initial=None):
-    """{register: history} -> {register: verdict} of those that are not legal."""
+    """Checks {register: history} and returns {register: verdict} for the histories that are not linearizable."""
     initial = initial or {}
     verdicts = {name: check(history, initial.get(name, ABSENT)) for name, history in histories.items()}
     return {name: verdict for name, verdict in verdicts.items() if not verdict}
@@ -81,7 +83,7 @@ def check_all(histories, initial=None):
 # --- unique values ---
 
 class Cluster:
-    """A value's put and the gets that saw it. All of them lie, in an order, between two other clusters."""
+    """The put of a value and the gets that returned it. They are contiguous in any valid order."""
 
     def __init__(self, put):
         self.put, self.gets = put, []
@@ -92,7 +94,8 @@ class Cluster:
         self.last_call = max(members, key=lambda o: o.call)
         self.low = min(self.first_end.end, self.last_call.call)
         self.high = max(self.first_end.end, self.last_call.call)
-        # Forward: the value is certainly there from low to high. Else it fits at any single point of that span.
+        # In a forward zone, the register must have this value from low to high. Otherwise the whole cluster can be
+        # placed at any single point in that range.
         self.forward = self.first_end.end < self.last_call.call
 
     def witnesses(self):
@@ -100,7 +103,7 @@ class Cluster:
 
 
 def check_intervals(operations, initial):
-    clusters = {initial: Cluster(Operation(PUT, initial, -math.inf, -math.inf, 'what was there before'))}
+    clusters = {initial: Cluster(Operation(PUT, initial, -math.inf, -math.inf, 'the initial state'))}
     for o in operations:
         if o.kind == PUT:
             clusters[o.value] = Cluster(o)
@@ -109,11 +112,11 @@ def check_intervals(operations, initial):
             continue
         cluster = clusters.get(o.value)
         if cluster is None:
-            return Verdict(False, 'a value that nobody put', (o,))
+            return Verdict(False, 'a get returned a value that was never put', (o,))
         if o.end < cluster.put.call:
-            return Verdict(False, 'seen before it was put', (o, cluster.put))
+            return Verdict(False, 'a get returned a value before it was put', (o, cluster.put))
         cluster.gets.append(o)
-    # A write of unknown outcome that nobody saw never happened, for all that anybody can tell.
+    # A write with an unknown outcome that no get observed can be treated as if it never happened.
     seen = [c for c in clusters.values() if c.gets or c.put.end != UNKNOWN]
     for cluster in seen:
         cluster.close()
@@ -124,7 +127,7 @@ def compare_zones(clusters):
     forward = sorted((c for c in clusters if c.forward), key=lambda c: c.low)
     for one, other in zip(forward, forward[1:]):
         if other.low < one.high:
-            return Verdict(False, 'two values were certainly there at the same time',
+            return Verdict(False, 'the register must have had two values at the same time',
                            tuple(sorted(one.witnesses() + other.witnesses(), key=lambda o: o.call)))
     lows = [c.low for c in forward]
     for cluster in clusters:
@@ -133,7 +136,7 @@ def compare_zones(clusters):
         at = bisect.bisect_left(lows, cluster.low) - 1  # the last forward zone that begins before it
         if at >= 0 and cluster.high < forward[at].high:
             around = forward[at]
-            return Verdict(False, 'a value was certainly there during the whole time of another one',
+            return Verdict(False, 'the register must have had one value during the whole interval of another',
                            tuple(sorted(around.witnesses() + cluster.witnesses(), key=lambda o: o.call)))
     return Verdict(True)
 
@@ -141,15 +144,17 @@ def compare_zones(clusters):
 # --- any history ---
 
 class Search:
-    """The states that some order allows after the events so far: (value, happened, used). `happened` holds the numbers
-    of those operations under way that have taken effect. Writes of unknown outcome are all alike once called if they
-    write the same value, so a state only counts how many of each it has used: a sorted tuple of (value, count)."""
+    """Tracks the states that are reachable after the events so far. A state is (value, happened, used).
+
+    `happened` is the set of pending operations, by index, that have taken effect. Once called, writes of the same value
+    with an unknown outcome are interchangeable, so `used` only counts them, as a sorted tuple of (value, count).
+    """
 
     def __init__(self, operations, initial):
         self.operations = operations
         self.states = {(initial, frozenset(), ())}
         self.pending = set()
-        self.spare = {}  # value: writes of unknown outcome called so far
+        self.spare = {}  # {value: number of writes with an unknown outcome called so far}
 
     def call(self, number):
         o = self.operations[number]
@@ -161,7 +166,7 @@ class Search:
             self.states = {self.see(state) for state in self.states}
 
     def see(self, state):
-        """Places every get under way that fits now: this changes no value, so it forbids nothing later."""
+        """Places every pending get that matches the current value. A get changes nothing, so this excludes no order."""
         value, happened, used = state
         fits = [n for n in self.pending
                 if n not in happened and self.operations[n].kind == GET and self.operations[n].value == value]
@@ -180,12 +185,12 @@ class Search:
                 yield self.see((other, happened, tuple(sorted(more.items(), key=str))))
 
     def end(self, number):
-        """Keeps the states in which the operation can have happened by now. Returns those before if none is left."""
+        """Keeps the states in which the operation has taken effect. If none remain, returns the previous states."""
         reached, waiting, done = set(self.states), list(self.states), set()
         while waiting:
             state = waiting.pop()
             if number in state[1]:
-                done.add(state)  # no further step is demanded yet
+                done.add(state)  # later operations need not be placed yet
                 continue
             for following in self.successors(state):
                 if following not in reached:
@@ -195,12 +200,12 @@ class Search:
                 raise Undecided(f'more than {MAX_STATES} states at {self.operations[number]}')
         self.pending.discard(number)
         before = self.states
-        self.states = without_wasteful({(v, happened - {number}, used) for v, happened, used in done})
+        self.states = drop_dominated({(v, happened - {number}, used) for v, happened, used in done})
         return before if not self.states else None
 
 
-def without_wasteful(states):
-    """Leaves out the states that differ from another one only in having used more writes of unknown outcome."""
+def drop_dominated(states):
+    """Drops each state that differs from another only by having used more writes with an unknown outcome."""
     if len(states) < 2 or not any(used for _, _, used in states):
         return states
     groups = {}
@@ -218,8 +223,11 @@ def without_wasteful(states):
 
 
 def bound_unknown(operations):
-    """An unknown put whose value is its own and that nobody saw never happened; one that was seen happened before that
-    get returned. Neither changes the verdict, both keep the search small."""
+    """Shrinks the search without changing the verdict, by resolving puts with an unknown outcome.
+
+    Such a put is dropped if no get returned its value. If its value is unique and a get returned it, the put took
+    effect before that get returned.
+    """
     counts, first_seen = {}, {}
     for o in operations:
         if o.kind in (PUT, CREATE):
@@ -230,7 +238,7 @@ def bound_unknown(operations):
         if o.kind != PUT or o.end != UNKNOWN:
             yield o
         elif o.value not in first_seen:
-            continue  # whoever put it: without a get nothing depends on it
+            continue  # no get depends on this put
         elif counts[o.value] > 1 or first_seen[o.value] < o.call:
             yield o
         else:
@@ -240,7 +248,7 @@ def bound_unknown(operations):
 def check_search(operations, initial):
     operations = list(bound_unknown(operations))
     search = Search(operations, initial)
-    # At one moment calls come before returns: both orders are then allowed.
+    # At equal times, calls sort before returns, which allows both orders.
     events = sorted([(o.call, 0, n) for n, o in enumerate(operations)] +
                     [(o.end, 1, n) for n, o in enumerate(operations) if o.end != UNKNOWN])
     for _, is_end, number in events:
@@ -254,12 +262,12 @@ def check_search(operations, initial):
 
 
 def explain(operations, number, states):
-    """Names the operation that fits nowhere, what ran beside it, and the latest write before that."""
+    """Returns a Verdict with the operation that cannot be placed, the concurrent ones and the latest earlier write."""
     o = operations[number]
-    beside = [x for x in operations if x is not o and x.call <= o.end and x.end >= o.call and x.end != UNKNOWN]
+    concurrent = [x for x in operations if x is not o and x.call <= o.end and x.end >= o.call and x.end != UNKNOWN]
     earlier = [x for x in operations if x.written and x.end < o.call]
     last = [max(earlier, key=lambda x: x.end)] if earlier else []
-    same = [x for x in operations if x.written and o.kind == GET and x.value == o.value and x not in beside + last]
+    same = [x for x in operations if x.written and o.kind == GET and x.value == o.value and x not in concurrent + last]
     values = sorted({str(state[0]) for state in states})
-    text = f'no order explains: {o}; the value before could be {" or ".join(values)}; what matters around it:'
-    return Verdict(False, text, tuple(sorted([*last, *same, *beside], key=lambda x: x.call))[:20])
+    text = f'no order explains: {o}; the previous value could be {" or ".join(values)}; related operations:'
+    return Verdict(False, text, tuple(sorted([*last, *same, *concurrent], key=lambda x: x.call))[:20])

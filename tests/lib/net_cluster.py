@@ -1,7 +1,7 @@
-"""A cluster whose nodes have a network namespace and a link each, joined by a switch in another one. Needs root (ip, tc).
+"""A cluster with one network namespace per node, connected by a bridge in another namespace. Requires root.
 
-The programs that talk to it run in the clients' namespace: `ip netns exec hansa-client ...`. Names: n1.hansa.test ... in
-the namespaces' own hosts files.
+Clients must run in the client namespace (`ip netns exec hansa-client ...`). The hosts file of each namespace defines
+the node names n1.hansa.test, n2.hansa.test and so on.
 """
 import json
 import os
@@ -10,8 +10,11 @@ import shutil
 import subprocess
 
 import cluster_testing as ct
+import hansa_testing as ht
 
-SWITCH, CLIENT = 'hansa-sw', 'hansa-client'
+# Each test worker has its own prefix (tests/conftest.py). The subnet exists only inside the namespaces and cannot collide.
+PREFIX = os.environ.get('HANSA_NETNS_PREFIX', 'hansa')
+SWITCH, CLIENT = f'{PREFIX}-sw', f'{PREFIX}-client'
 
 
 def run(*words, check=True):
@@ -19,25 +22,25 @@ def run(*words, check=True):
 
 
 def namespace(number):
-    return f'hansa-n{number}'
+    return f'{PREFIX}-n{number}'
 
 
 def address(number):
     return f'10.77.0.{10 + number}'
 
 
-def problem():
-    """Why there can be no such cluster here; None: there can."""
+def unsupported_reason():
+    """Returns the reason why this machine cannot run such a cluster, or None if it can."""
     if os.geteuid():
-        return 'it needs root, for network namespaces'
+        return 'network namespaces require root'
     for program in ('ip', 'tc', 'nft'):
         if not shutil.which(program, path=f'{os.environ.get("PATH", "")}:/usr/sbin:/sbin'):
-            return f'{program} is not there; apt-get install iproute2 nftables'
-    probe = 'hansa-probe'
+            ht.missing_tool(f'{program} is not installed; apt-get install iproute2 nftables')
+    probe = f'{PREFIX}-probe'
     try:
         made = run('ip', 'netns', 'add', probe, check=False)
         if made.returncode:
-            return f'this machine makes no network namespaces: {made.stderr.strip()}'
+            return f'cannot create a network namespace: {made.stderr.strip()}'
         filtered = run('ip', 'netns', 'exec', probe, 'nft', 'add table inet probe', check=False)
         return f'nft does not work here: {filtered.stderr.strip()}' if filtered.returncode else None
     finally:
@@ -45,7 +48,7 @@ def problem():
 
 
 class Network:
-    """A switch with a port for the clients and one for each node; links of `rate` Mbit/s in both directions, or unshaped."""
+    """A bridge with one port for the clients and one per node. `rate` limits each direction in Mbit/s, unless None."""
 
     def __init__(self, nodes, rate, client_rate=None):
         self.nodes, self.rate, self.client_rate = nodes, rate, client_rate
@@ -56,9 +59,9 @@ class Network:
         hosts = '127.0.0.1 localhost\n' + ''.join(f'{address(n)} n{n}.hansa.test\n' for n in range(1, self.nodes + 1))
         for name in self.names:
             run('ip', 'netns', 'add', name)
-            folder = pathlib.Path('/etc/netns') / name
-            folder.mkdir(parents=True, exist_ok=True)
-            (folder / 'hosts').write_text(hosts)
+            directory = pathlib.Path('/etc/netns') / name
+            directory.mkdir(parents=True, exist_ok=True)
+            (directory / 'hosts').write_text(hosts)
             run('ip', '-n', name, 'link', 'set', 'lo', 'up')
         run('ip', '-n', SWITCH, 'link', 'add', 'br0', 'type', 'bridge')
         run('ip', '-n', SWITCH, 'link', 'set', 'br0', 'up')
@@ -85,7 +88,7 @@ class Network:
             run('tc', '-n', place, 'qdisc', 'del', 'dev', device, 'root')
 
     def sent(self):
-        """Bytes that each node's port has received so far."""
+        """Returns the number of bytes that each node has sent so far, as counted at its bridge port."""
         return [int(run('ip', 'netns', 'exec', SWITCH, 'cat', f'/sys/class/net/n{n}/statistics/rx_bytes').stdout)
                 for n in range(1, self.nodes + 1)]
 
@@ -99,10 +102,10 @@ class Network:
 
 
 class NetNode(ct.tool.Node):
-    """A node inside its namespace, on the default ports."""
+    """A node that runs in its own network namespace on the default ports."""
 
-    def __init__(self, folder, number, ports, etcd, extra=None):
-        super().__init__(folder, number, {'http': 5000, 'peer': 5001, 'etcd': 5379, 'etcd_peer': 5380}, etcd, extra)
+    def __init__(self, directory, number, ports, etcd, extra=None):
+        super().__init__(directory, number, {'http': 5000, 'peer': 5001, 'etcd': 5379, 'etcd_peer': 5380}, etcd, extra)
         self.url, self.etcd_host = f'http://n{number}.hansa.test:5000', address(number)
 
     def write_config(self):
@@ -125,9 +128,9 @@ class NetNode(ct.tool.Node):
 
 
 class NetCluster(ct.tool.Cluster):
-    def found(self):
+    def init_cluster(self):
         node = self.nodes[0]
         done = run(*node.within(ct.tool.binaries()[0], 'cluster', 'init', node.config), check=False)
         self.join_url = next((word for word in done.stdout.split() if word.startswith('hansa://')), None)
         if not self.join_url:
-            raise ct.tool.Problem(f'hansa cluster init failed:\n{done.stdout}{done.stderr}')
+            raise ct.tool.ClusterError(f'hansa cluster init failed:\n{done.stdout}{done.stderr}')

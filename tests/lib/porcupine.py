@@ -1,4 +1,4 @@
-"""A second opinion on histories of tags: Porcupine, built by `./dev clients` from tests/porcupine."""
+"""Checks tag histories with Porcupine, an independent checker that `./dev clients` builds from tests/porcupine."""
 import dataclasses
 import json
 import subprocess
@@ -12,10 +12,10 @@ NANOSECONDS = 1_000_000_000
 
 @dataclasses.dataclass
 class Verdict:
-    checked: int  # registers
+    checked: int  # number of registers
     operations: int
     illegal: list
-    undecided: list  # given up after two minutes
+    undecided: list  # registers whose check timed out after two minutes
 
 
 def line_of(name, history):
@@ -28,8 +28,8 @@ def line_of(name, history):
     return json.dumps({'name': ':'.join(name) if isinstance(name, tuple) else name, 'operations': operations})
 
 
-def judge(histories):
-    """{register: [linearizability.Operation]} -> Verdict; None where the program was not built (no Go)."""
+def check(histories):
+    """Checks {register: [linearizability.Operation]}. Returns a Verdict, or None if the program is not built."""
     if not PROGRAM.exists():
         return None
     text = '\n'.join(line_of(name, history) for name, history in sorted(histories.items())) + '\n'

@@ -1,39 +1,37 @@
-#!/usr/bin/env python3
-"""Many writers move tags through many nodes, while nodes and etcds are hurt; a journal of every answer is kept and judged.
+"""A workload of concurrent tag writes and reads under faults, with a journal of all responses.
 
-Sixteen writers put distinct manifests to the same tags, tags of their own, equal manifests to the same tags, some only
-where there is none (If-None-Match: *), and delete; readers pull by tag. Every request goes to a random node. At the end every tag is read through every node. The verdict:
-each tag's history is linearizable (tests/lib/linearizability.py), no acknowledged write is lost, and writes went on
-within RESUME_BAR of every fault. Answers that carry a Warning promise nothing about freshness; they are only counted.
+Sixteen writers put distinct manifests to shared tags and to private tags. They also put identical manifests to shared
+tags, sometimes with If-None-Match: *, and delete those tags. Readers pull by tag. Each request goes to a random node.
+At the end, every tag is read through every node.
+
+A run passes if the history of each tag is linearizable (linearizability.py), no acknowledged write is lost, and writes
+resume within RESUME_LIMIT of each fault. Responses with a Warning header may be stale, so they are only counted.
 """
 import dataclasses
 import json
-import pathlib
 import random
-import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
-import linearizability as lin  # noqa: E402
+import cluster_testing as ct
+import hansa_testing as ht
+import linearizability as lin
 
 WRITERS, READERS = 16, 4
 REPOSITORIES = ['team/app', 'team/lib', 'other']
-RESUME_BAR = 5.0  # seconds, the 99th percentile over faults and nodes that still run
-REQUEST_SECONDS = 6.0  # a client's patience; what got no answer by then is unknown
-READ_PAUSE = 0.002  # between two reads of a reader: writes are what is measured
-EQUAL_SPAN = 40  # operations on one tag of equal manifests, then the next: keeps their search small
+RESUME_LIMIT = 5.0  # seconds; applies to the 99th percentile over all faults and responsive nodes
+REQUEST_SECONDS = 6.0  # client timeout; a write that times out has an unknown outcome
+READ_PAUSE = 0.002  # seconds between reads, so that readers do not crowd out the writers
+EQUAL_SPAN = 40  # operations per tag with identical manifests; keeps the checker's search small
 
 EMPTY = b'{}'
 
 
 @dataclasses.dataclass
 class Fault:
-    """Something done to the cluster: `hurt` returns the urls of nodes that cannot answer until `heal`."""
+    """A fault to inject. `inject` returns the URLs of the nodes that cannot respond until `heal` is called."""
     name: str
-    hurt: callable
+    inject: callable
     heal: callable
     seconds: float = 2.5
 
@@ -70,19 +68,19 @@ class Report:
         return '\n'.join(lines)
 
     def is_good(self):
-        return not (self.illegal or self.lost or self.failures) and self.resume_p99() <= RESUME_BAR
+        return not (self.illegal or self.lost or self.failures) and self.resume_p99() <= RESUME_LIMIT
 
 
 class Journal:
-    """Every operation by tag, every acknowledged write by time and node."""
+    """Records all operations by tag, and the time and node of each acknowledged write. Thread-safe."""
 
     def __init__(self):
         self.mutex = threading.Lock()
         self.histories, self.acknowledged_at = {}, []
         self.report = Report()
 
-    def add(self, tag, kind, value, call, end, who, url=None):
-        operation = lin.Operation(kind, value, call, end, who)
+    def add(self, tag, kind, value, call, end, origin, url=None):
+        operation = lin.Operation(kind, value, call, end, origin)
         with self.mutex:
             self.histories.setdefault(tag, []).append(operation)
             if kind == lin.GET:
@@ -103,16 +101,16 @@ class Journal:
 
 
 class Workload:
-    def __init__(self, urls, writes, faults=(), seed='1', pause=0.0, read_pause=READ_PAUSE, patience=60.0, equal=0.1):
+    def __init__(self, urls, writes, faults=(), seed='1', pause=0.0, read_pause=READ_PAUSE, write_timeout=60.0, equal=0.1):
         self.urls, self.writes, self.faults, self.seed, self.pause = urls, writes, list(faults), seed, pause
-        self.read_pause, self.patience = read_pause, patience  # seconds
-        self.share_of_equal = equal  # of all writes
+        self.read_pause, self.write_timeout = read_pause, write_timeout  # seconds
+        self.share_of_equal = equal  # fraction of writes that use identical manifests
         self.journal, self.stop_readers = Journal(), threading.Event()
         self.equal_operations, self.faults_done = 0, threading.Event()
 
     def run(self):
-        """Returns the report. Raises only what is wrong with the test itself."""
-        for url in self.urls:  # through a cluster the second one finds them; stand-alone servers need their own
+        """Runs the workload and returns a Report. Failures of the registry are reported there, not raised."""
+        for url in self.urls:  # redundant in a cluster, but independent servers each need the blob
             client = ct.Node(url, 60.0)
             for repository in REPOSITORIES:
                 client.push_blob(repository, EMPTY)
@@ -120,38 +118,38 @@ class Workload:
         start = time.monotonic()
         threads = [threading.Thread(target=self.guard, args=(self.write, n)) for n in range(WRITERS)]
         readers = [threading.Thread(target=self.guard, args=(self.read, n)) for n in range(READERS)]
-        hurting = threading.Thread(target=self.guard, args=(self.hurt, 0))
-        for thread in [*threads, *readers, hurting]:
+        injector = threading.Thread(target=self.guard, args=(self.inject, 0))
+        for thread in [*threads, *readers, injector]:
             thread.start()
-        for thread in [hurting, *threads]:
+        for thread in [injector, *threads]:
             thread.join()
         self.stop_readers.set()
         for thread in readers:
             thread.join()
         self.journal.report.seconds = time.monotonic() - start
-        self.read_everything()
-        return self.judge()
+        self.read_all_tags()
+        return self.check()
 
     def guard(self, function, number):
         try:
             function(number)
-        except Exception as error:  # a thread's failure must fail the run
+        except Exception as error:  # an exception in a thread must fail the run
             self.journal.fail(f'{function.__name__} {number}: {type(error).__name__}: {error}')
 
     # --- clients ---
 
     def write(self, number):
-        source = random.Random(f'{self.seed} writer {number}')
+        rng = random.Random(f'{self.seed} writer {number}')
         nodes = [ct.Node(url, REQUEST_SECONDS) for url in self.urls]
         serial = 0
         while self.journal.report.acknowledged < self.writes or not self.faults_done.is_set():
             serial += 1
-            node = source.choice(nodes)
-            repository, kind = source.choice(REPOSITORIES), source.random()
+            node = rng.choice(nodes)
+            repository, kind = rng.choice(REPOSITORIES), rng.random()
             if kind < self.share_of_equal:
-                self.equal(node, repository, source, number)
-            elif source.random() < 0.55:
-                self.put(node, repository, f'shared-{source.randrange(6)}', f'{number} {serial}', number)
+                self.equal(node, repository, rng, number)
+            elif rng.random() < 0.55:
+                self.put(node, repository, f'shared-{rng.randrange(6)}', f'{number} {serial}', number)
             else:
                 self.put(node, repository, f'own-{number}-{serial}', f'{number} {serial}', number)
             if self.pause:
@@ -159,112 +157,113 @@ class Workload:
         for node in nodes:
             node.close()
 
-    def equal(self, node, repository, source, number):
-        """The same few manifests to the same tag, and deletes."""
+    def equal(self, node, repository, rng, number):
+        """Puts one of a few identical manifests to a shared tag, or deletes the tag."""
         with self.journal.mutex:
             self.equal_operations += 1
             tag = f'equal-{self.equal_operations // EQUAL_SPAN}'
-        drawn = source.random()
+        drawn = rng.random()
         if drawn < 0.7:
-            self.put(node, repository, tag, f'equal {source.randrange(3)}', number, create=drawn < 0.3)
+            self.put(node, repository, tag, f'equal {rng.randrange(3)}', number, create=drawn < 0.3)
         else:
             self.delete(node, repository, tag, number)
 
     def put(self, node, repository, tag, content, number, create=False):
         body = json.dumps(ct.manifest_of(EMPTY, [EMPTY], annotations={'content': content})).encode()
         headers = {'Content-Type': ht.OCI_MANIFEST, **({'If-None-Match': '*'} if create else {})}
-        who, call = f'writer {number} at {node.url}', time.monotonic()
+        origin, call = f'writer {number} at {node.url}', time.monotonic()
         try:
-            answer = node.request('PUT', f'/v2/{repository}/manifests/{tag}', body, headers)
+            response = node.request('PUT', f'/v2/{repository}/manifests/{tag}', body, headers)
         except ct.NO_ANSWER as error:
-            return self.unanswered(node, error, repository, tag, lin.PUT, ht.sha256(body), call, who)
+            return self.record_no_response(node, error, repository, tag, lin.PUT, ht.sha256(body), call, origin)
         end = time.monotonic()
-        if answer.status == 201:
+        if response.status == 201:
             kind = lin.CREATE if create else lin.PUT
-            self.journal.add((repository, tag), kind, ht.sha256(body), call, end, who, node.url)
-        elif create and answer.status == 412:
+            self.journal.add((repository, tag), kind, ht.sha256(body), call, end, origin, node.url)
+        elif create and response.status == 412:
             self.journal.count('refused')
         else:
-            self.not_done(answer, repository, tag, lin.PUT, ht.sha256(body), call, who)
+            self.record_failure(response, repository, tag, lin.PUT, ht.sha256(body), call, origin)
 
     def delete(self, node, repository, tag, number):
-        who, call = f'writer {number} at {node.url}', time.monotonic()
+        origin, call = f'writer {number} at {node.url}', time.monotonic()
         try:
-            answer = node.request('DELETE', f'/v2/{repository}/manifests/{tag}')
+            response = node.request('DELETE', f'/v2/{repository}/manifests/{tag}')
         except ct.NO_ANSWER as error:
-            return self.unanswered(node, error, repository, tag, lin.DELETE, lin.ABSENT, call, who)
+            return self.record_no_response(node, error, repository, tag, lin.DELETE, lin.ABSENT, call, origin)
         end = time.monotonic()
-        if answer.status == 202:
-            self.journal.add((repository, tag), lin.DELETE, lin.ABSENT, call, end, who, node.url)
-        elif answer.status == 404:
-            self.journal.add((repository, tag), lin.GET, lin.ABSENT, call, end, who)
+        if response.status == 202:
+            self.journal.add((repository, tag), lin.DELETE, lin.ABSENT, call, end, origin, node.url)
+        elif response.status == 404:
+            self.journal.add((repository, tag), lin.GET, lin.ABSENT, call, end, origin)
         else:
-            self.not_done(answer, repository, tag, lin.DELETE, lin.ABSENT, call, who)
+            self.record_failure(response, repository, tag, lin.DELETE, lin.ABSENT, call, origin)
 
-    def unanswered(self, node, error, repository, tag, kind, value, call, who):
+    def record_no_response(self, node, error, repository, tag, kind, value, call, origin):
         if node.sent:
-            self.journal.add((repository, tag), kind, value, call, lin.UNKNOWN, f'{who} ({error})')
+            self.journal.add((repository, tag), kind, value, call, lin.UNKNOWN, f'{origin} ({error})')
         else:
             self.journal.count('refused')
-            time.sleep(0.02)  # nobody listens there; do not spin
+            time.sleep(0.02)  # the node is down; avoid a busy loop
 
-    def not_done(self, answer, repository, tag, kind, value, call, who):
-        """A 5xx may have happened; anything else but 429 must not be said to these requests at all."""
-        if answer.status >= 500:
-            self.journal.add((repository, tag), kind, value, call, lin.UNKNOWN, f'{who} ({answer.status})')
-        elif answer.status == 429:
+    def record_failure(self, response, repository, tag, kind, value, call, origin):
+        """Records a failed write. After a 5xx the outcome is unknown, a 429 is a refusal, and any other status is a
+        bug."""
+        if response.status >= 500:
+            self.journal.add((repository, tag), kind, value, call, lin.UNKNOWN, f'{origin} ({response.status})')
+        elif response.status == 429:
             self.journal.count('refused')
         else:
-            self.journal.fail(f'{kind} {repository}:{tag} got {answer.status}: {answer.body[:300]}')
+            self.journal.fail(f'{kind} {repository}:{tag} got {response.status}: {response.body[:300]}')
 
     def read(self, number):
-        source = random.Random(f'{self.seed} reader {number}')
+        rng = random.Random(f'{self.seed} reader {number}')
         nodes = [ct.Node(url, REQUEST_SECONDS) for url in self.urls]
         while not self.stop_readers.is_set():
             time.sleep(self.read_pause)
             with self.journal.mutex:
                 equal, recent = self.equal_operations // EQUAL_SPAN, self.journal.acknowledged_at[-1:]
-            tag = source.choice([f'shared-{source.randrange(6)}', f'shared-{source.randrange(6)}', f'equal-{equal}'])
+            tag = rng.choice([f'shared-{rng.randrange(6)}', f'shared-{rng.randrange(6)}', f'equal-{equal}'])
             if recent:
-                self.get(source.choice(nodes), source.choice(REPOSITORIES), tag, f'reader {number}')
+                self.get(rng.choice(nodes), rng.choice(REPOSITORIES), tag, f'reader {number}')
         for node in nodes:
             node.close()
 
-    def get(self, node, repository, tag, who):
+    def get(self, node, repository, tag, origin):
         call = time.monotonic()
         try:
-            answer = node.request('GET', f'/v2/{repository}/manifests/{tag}', None, {'Accept': ht.OCI_MANIFEST})
+            response = node.request('GET', f'/v2/{repository}/manifests/{tag}', None, {'Accept': ht.OCI_MANIFEST})
         except ct.NO_ANSWER:
             self.journal.count('unanswered_reads')
             return False
         end = time.monotonic()
-        if answer.headers.get('Warning'):
+        if response.headers.get('Warning'):
             self.journal.count('stale')
             return False
-        if answer.status == 404:
-            self.journal.add((repository, tag), lin.GET, lin.ABSENT, call, end, f'{who} at {node.url}')
+        if response.status == 404:
+            self.journal.add((repository, tag), lin.GET, lin.ABSENT, call, end, f'{origin} at {node.url}')
             return True
-        if answer.status != 200:
+        if response.status != 200:
             self.journal.count('unanswered_reads')
-            if answer.status < 500 and answer.status != 429:
-                self.journal.fail(f'GET {repository}:{tag} got {answer.status}: {answer.body[:300]}')
+            if response.status < 500 and response.status != 429:
+                self.journal.fail(f'GET {repository}:{tag} got {response.status}: {response.body[:300]}')
             return False
-        digest = ht.sha256(answer.body)
-        if digest != answer.headers['Docker-Content-Digest']:
-            self.journal.fail(f'{node.url} serves other bytes than {answer.headers["Docker-Content-Digest"]}')
-        self.journal.add((repository, tag), lin.GET, digest, call, end, f'{who} at {node.url}')
+        digest = ht.sha256(response.body)
+        if digest != response.headers['Docker-Content-Digest']:
+            self.journal.fail(f'{node.url} served a manifest that does not match {response.headers["Docker-Content-Digest"]}')
+        self.journal.add((repository, tag), lin.GET, digest, call, end, f'{origin} at {node.url}')
         return True
 
     # --- faults ---
 
-    def hurt(self, _):
-        """One fault after the other; after each, how long until a write went through every node that still runs."""
+    def inject(self, _):
+        """Injects the faults in turn, and measures how long each responsive node takes to acknowledge a write again."""
         try:
             for fault in self.faults:
                 self.wait_writes(time.monotonic(), self.urls, None)
-                silent = fault.hurt()
+                unresponsive = fault.inject()
                 moment = time.monotonic()
-                running = [url for url in self.urls if url not in silent]
+                running = [url for url in self.urls if url not in unresponsive]
                 self.wait_writes(moment, running, fault)
                 time.sleep(max(0.0, moment + fault.seconds - time.monotonic()))
                 fault.heal()
@@ -273,12 +272,12 @@ class Workload:
             self.faults_done.set()
 
     def wait_writes(self, moment, urls, fault):
-        """Waits until each node acknowledged a write that began after the moment."""
+        """Waits until each node has acknowledged a write that started after `moment`."""
         waiting, at = set(urls), 0
-        end = moment + self.patience
+        end = moment + self.write_timeout
         while waiting:
             if time.monotonic() > end:
-                raise AssertionError(f'no write through {sorted(waiting)} within {self.patience:.0f} s after '
+                raise AssertionError(f'no write through {sorted(waiting)} within {self.write_timeout:.0f} s after '
                                      f'{fault.name if fault else "the last fault was healed"}')
             time.sleep(0.01)
             with self.journal.mutex:
@@ -289,17 +288,17 @@ class Workload:
                     if fault:
                         self.journal.report.resumed.append((done - moment, fault.name, url))
 
-    # --- the end ---
+    # --- verification ---
 
-    def read_everything(self):
-        """Every tag through every node: what was acknowledged must be there."""
+    def read_all_tags(self):
+        """Reads every tag through every node, so that a lost write shows up in the history."""
         tags = sorted(self.journal.histories)
 
         def through(url):
             node = ct.Node(url, 30.0)
             for repository, tag in tags:
-                if not any(self.get(node, repository, tag, 'last look') for _ in range(20)):
-                    self.journal.fail(f'{url} does not answer for {repository}:{tag}')
+                if not any(self.get(node, repository, tag, 'final read') for _ in range(20)):
+                    self.journal.fail(f'{url} does not respond for {repository}:{tag}')
             node.close()
         threads = [threading.Thread(target=through, args=(url,)) for url in self.urls]
         for thread in threads:
@@ -307,12 +306,12 @@ class Workload:
         for thread in threads:
             thread.join()
 
-    def judge(self):
+    def check(self):
         report = self.journal.report
         report.illegal = {f'{r}:{t}': verdict for (r, t), verdict in lin.check_all(self.journal.histories).items()}
         for (repository, tag), history in self.journal.histories.items():
             writes = [o for o in history if o.written]
-            if len(writes) == 1 and writes[0].end != lin.UNKNOWN:  # written once: no order excuses its absence
-                missing = [o for o in history if o.who.startswith('last look') and o.value != writes[0].value]
+            if len(writes) == 1 and writes[0].end != lin.UNKNOWN:  # a single acknowledged write must be visible
+                missing = [o for o in history if o.origin.startswith('final read') and o.value != writes[0].value]
                 report.lost += [f'{repository}:{tag}: {o}, but {writes[0]}' for o in missing[:1]]
         return report

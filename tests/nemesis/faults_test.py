@@ -1,11 +1,13 @@
-#!/usr/bin/env python3
-"""The nemesis: three real nodes with etcd, each in a network namespace with a disk of its own, hurt one after the other in
-every way that is listed in nemesis_faults.py, while writers move tags and pushers push images. A journal outside keeps what
-was acknowledged. Every tag's history must be linearizable, for the project's own checker and for Porcupine, and every
-acknowledged image whole through every node in the end. Needs root (namespaces, nft, tc, tmpfs).
+"""The nemesis test: injects the faults of nemesis_faults.py into three nodes while clients write tags and push images.
 
-HANSA_FAULTS: faults (3; 20 with HANSA_FULL; `./dev nemesis --faults N`). HANSA_NEMESIS_JSON: a file for the figures.
-HANSA_FAULT_KINDS: only these, separated by commas. HANSA_SEED: another course of events.
+Each node has its own etcd, network namespace and file system. The clients record what was acknowledged. The history of
+every tag must be linearizable according to both linearizability.py and Porcupine, and at the end every node must serve
+every acknowledged image. Requires root (namespaces, nft, tc, tmpfs).
+
+HANSA_FAULTS: number of faults (default 3; 20 with HANSA_FULL; `./dev nemesis --faults N`).
+HANSA_FAULT_KINDS: comma-separated kinds of fault to use (default: all).
+HANSA_NEMESIS_JSON: file to write the results to.
+HANSA_SEED: random seed.
 """
 import dataclasses
 import json
@@ -17,41 +19,44 @@ import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
-import lasting_pushes as lp  # noqa: E402
-import porcupine  # noqa: E402
-import tags_workload as tags  # noqa: E402
-from nemesis_faults import Nemesis, NemesisCluster  # noqa: E402
-from net_cluster import CLIENT, Network, problem  # noqa: E402
+import pytest
+
+import hansa_testing as ht
+import continuous_pushes as pushes
+import porcupine
+import tags_workload as tags
+from nemesis_faults import Nemesis, NemesisCluster
+from net_cluster import CLIENT, Network, unsupported_reason
+
+pytestmark = pytest.mark.release_only
 
 NODES = 3
-FAULTS = int(os.environ.get('HANSA_FAULTS') or (20 if ct.FULL else 3))
+FAULTS = int(os.environ.get('HANSA_FAULTS') or (20 if ht.FULL else 3))
 KINDS = [kind for kind in os.environ.get('HANSA_FAULT_KINDS', '').split(',') if kind]
 SEED = os.environ.get('HANSA_SEED', '1')
-# Seconds of a client between two requests: the load is steady for hours. In a long run writers and pushers are slower:
-# what they push stays, and a new disk gets all of it again.
+# Seconds between a client's requests, so that the load stays steady for hours. Long runs write more slowly, because the
+# data accumulates and every replaced disk must fetch all of it.
 READ_PAUSE, WRITE_PAUSE, PUSH_PAUSE = 0.04, max(0.25, FAULTS / 400), max(0.3, FAULTS / 100)
-LAYER = 8_000  # bytes of an image's layer
-PATIENCE = 120.0  # seconds until a write must go through every node that nothing hurts
+LAYER = 8_000  # layer size in bytes
+WRITE_TIMEOUT = 120.0  # seconds within which every responsive node must acknowledge a write
 
 
+@pytest.mark.slow
+@pytest.mark.timeout(0 if 'HANSA_FAULTS' in os.environ else 1800)
 class Faults(ht.TestCase):
     def test_nothing_acknowledged_is_lost_and_every_history_is_linearizable(self):
-        reason = problem()
+        reason = unsupported_reason()
         if reason:
             self.skipTest(reason)
         with Network(NODES, None):
-            words = ['ip', 'netns', 'exec', CLIENT, sys.executable, __file__, '--inside', str(self.folder)]
-            done = subprocess.run(words)  # it says how far it is, and what went wrong
+            words = ['ip', 'netns', 'exec', CLIENT, sys.executable, __file__, str(self.directory)]
+            done = subprocess.run(words)  # the child prints its progress and any failures
         self.assertEqual(done.returncode, 0)
 
 
-def figures_of(report, pushers, verdict, course, seconds):
+def summarize(report, pushers, verdict, schedule, seconds):
     return {
-        'seconds': round(seconds, 1), 'faults': dict(sorted(course.items())), 'fault_count': sum(course.values()),
+        'seconds': round(seconds, 1), 'faults': dict(sorted(schedule.items())), 'fault_count': sum(schedule.values()),
         'writes': report.acknowledged, 'refused': report.refused, 'unknown': report.unknown, 'reads': report.reads,
         'stale_reads': report.stale, 'images': sum(len(p.done) for p in pushers),
         'pushes_refused': sum(p.refused for p in pushers), 'lost': report.lost, 'failures': report.failures,
@@ -59,36 +64,36 @@ def figures_of(report, pushers, verdict, course, seconds):
         'porcupine': dataclasses.asdict(verdict) if verdict else 'not built: ./dev clients'}
 
 
-def inside(folder):
-    """In the clients' namespace. Prints the figures; the last line is JSON."""
-    cluster = NemesisCluster(folder / 'cluster')
+def run_in_client_namespace(directory):
+    """Runs the test and returns the exit status. Prints the results, with a JSON summary on the last line."""
+    cluster = NemesisCluster(directory / 'cluster')
     began = time.monotonic()
     pushers = []
     try:
         cluster.prepare_nodes(NODES)
         cluster.tool.up()
         nemesis = Nemesis(cluster, random.Random(f'{SEED} nemesis'))
-        pushers = [lp.Pusher(f'image/p{n}', cluster, layer=LAYER, pause=PUSH_PAUSE) for n in range(2)]
+        pushers = [pushes.Pusher(f'image/p{n}', cluster, layer=LAYER, pause=PUSH_PAUSE) for n in range(2)]
         nemesis.pushers = pushers
         for pusher in pushers:
             pusher.start()
-        workload = tags.Workload(cluster.urls, 0, nemesis.course(FAULTS, KINDS), seed=SEED, pause=WRITE_PAUSE,
-                                 read_pause=READ_PAUSE, patience=PATIENCE)
+        workload = tags.Workload(cluster.urls, 0, nemesis.schedule(FAULTS, KINDS), seed=SEED, pause=WRITE_PAUSE,
+                                 read_pause=READ_PAUSE, write_timeout=WRITE_TIMEOUT)
         report = workload.run()
         for pusher in pushers:
             pusher.end()
-        nemesis.wait_whole()
-        lp.check_all(unittest.TestCase(), cluster, pushers, 'in the end')
-        verdict = porcupine.judge(workload.journal.histories)
-        figures = figures_of(report, pushers, verdict, nemesis.done, time.monotonic() - began)
+        nemesis.wait_fully_replicated()
+        pushes.check_all(unittest.TestCase(), cluster, pushers, 'at the end')
+        verdict = porcupine.check(workload.journal.histories)
+        results = summarize(report, pushers, verdict, nemesis.done, time.monotonic() - began)
         good = not (report.illegal or report.lost or report.failures)
         agrees = verdict is None or not (verdict.illegal or verdict.undecided)
         print(report.text())
         if not (good and agrees):
             print(cluster.log())
-        print(json.dumps(figures))
+        print(json.dumps(results))
         if os.environ.get('HANSA_NEMESIS_JSON'):
-            pathlib.Path(os.environ['HANSA_NEMESIS_JSON']).write_text(json.dumps(figures, indent=1) + '\n')
+            pathlib.Path(os.environ['HANSA_NEMESIS_JSON']).write_text(json.dumps(results, indent=1) + '\n')
         return 0 if good and agrees else 1
     except BaseException:
         print(cluster.log())
@@ -97,7 +102,5 @@ def inside(folder):
         cluster.stop()
 
 
-if __name__ == '__main__':
-    if sys.argv[1:2] == ['--inside']:
-        sys.exit(inside(pathlib.Path(sys.argv[2])))
-    ct.main()
+if __name__ == '__main__':  # the test runs this file again inside the clients' namespace
+    sys.exit(run_in_client_namespace(pathlib.Path(sys.argv[1])))

@@ -1,25 +1,26 @@
-#!/usr/bin/env python3
-"""etcd stopped altogether: pulls go on everywhere and are marked, pushes are refused soon, all is well soon after."""
+"""Tests a total etcd outage: pulls continue and are marked stale, pushes fail fast, and the cluster recovers quickly.
+"""
 import os
-import pathlib
 import shutil
 import signal
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
+import pytest
 
-FIRST_REFUSAL, LATER_REFUSAL, WELL_AGAIN = 4.0, 1.0, 2.0  # seconds, the bars
+import cluster_testing as ct
+import hansa_testing as ht
+
+pytestmark = pytest.mark.nightly
+
+FIRST_REFUSAL, LATER_REFUSAL, RECOVERY = 4.0, 1.0, 2.0  # limits in seconds
 SLACK = 0.3  # seconds for a busy machine's scheduling
 
 
 class Outage(ct.TestCase):
     def setUp(self):
         super().setUp()
-        # A name of our own for etcd: taken away, the nodes cannot start theirs again.
-        self.program = self.folder / 'bin' / 'etcd'
+        # Run etcd through a symlink. Removing the link keeps the nodes from restarting etcd.
+        self.program = self.directory / 'bin' / 'etcd'
         self.program.parent.mkdir()
         self.real = os.environ.get('HANSA_ETCD') or shutil.which('etcd')
         self.program.symlink_to(self.real)
@@ -29,68 +30,68 @@ class Outage(ct.TestCase):
         self.running = self.cluster()
         self.clients = self.running.clients(timeout=15.0)
         self.digest, self.blobs = self.clients[0].push_image('outage/app', 'v1')
-        for client in self.clients:  # every node has passed a barrier and has the bytes
+        for client in self.clients:  # make every node pass a barrier and store the blobs
             self.assertEqual(client.tag('outage/app', 'v1'), (self.digest, False))
             for blob in self.blobs:
                 client.blob('outage/app', blob)
 
-    def test_paused(self):
+    def test_all_etcd_members_paused(self):
         with self.running.paused(*[node.etcd_pid for node in self.running.nodes]):
-            self.pulls_go_on_and_pushes_are_refused()
+            self.check_outage()
             returned = time.monotonic()
-        self.all_is_well(returned)
+        self.check_recovery(returned)
 
-    def test_ended(self):
+    def test_all_etcd_members_terminated(self):
         self.program.unlink()
         for node in self.running.nodes:
             pid = node.etcd_pid
             ct.tool.send(pid, signal.SIGTERM)
             self.assertTrue(node.wait_end(pid, 30))
-        self.pulls_go_on_and_pushes_are_refused()
+        self.check_outage()
         self.program.symlink_to(self.real)
-        self.all_is_well(None)
+        self.check_recovery(None)
 
-    def pulls_go_on_and_pushes_are_refused(self):
+    def check_outage(self):
         started = time.monotonic()
         for client in self.clients:
-            self.refused(client, FIRST_REFUSAL)
+            self.check_push_refused(client, FIRST_REFUSAL)
         for client in self.clients:
-            self.refused(client, LATER_REFUSAL)
+            self.check_push_refused(client, LATER_REFUSAL)
         for client in self.clients:
             self.assertEqual(client.tag('outage/app', 'v1'), (self.digest, True))
             self.assertEqual(client.tag('outage/app', self.digest), (self.digest, True))
             for blob in self.blobs:
-                self.assertTrue(client.blob('outage/app', blob).headers.get('Warning'), 'an answer without its mark')
+                self.assertTrue(client.blob('outage/app', blob).headers.get('Warning'), 'a blob response lacks the Warning header')
             listed = client.expect(200, 'GET', '/v2/outage/app/tags/list')
-            self.assertTrue(listed.headers.get('Warning'), 'a list without its mark')
+            self.assertTrue(listed.headers.get('Warning'), 'a tag list lacks the Warning header')
         print(f'outage seen through {len(self.clients)} nodes in {time.monotonic() - started:.1f} s')
 
-    def refused(self, client, bar):
+    def check_push_refused(self, client, limit):
         began = time.monotonic()
-        answer = client.request('PUT', '/v2/outage/app/manifests/refused', ct.json.dumps(ct.manifest_of(b'{}', [])).encode(),
+        response = client.request('PUT', '/v2/outage/app/manifests/refused', ct.json.dumps(ct.manifest_of(b'{}', [])).encode(),
                                 {'Content-Type': ht.OCI_MANIFEST})
         took = time.monotonic() - began
-        self.assertEqual(answer.status, 503, answer.body)
-        self.assertTrue(answer.headers.get('Retry-After'), 'a 503 without Retry-After')
-        self.assertLess(took, bar + SLACK)
+        self.assertEqual(response.status, 503, response.body)
+        self.assertTrue(response.headers.get('Retry-After'), 'a 503 without Retry-After')
+        self.assertLess(took, limit + SLACK)
 
-    def all_is_well(self, returned):
-        """`returned`: when; None: when etcd has a leader that answers."""
+    def check_recovery(self, returned):
+        """Checks the recovery time since `returned`, or, if that is None, since etcd first serves a request."""
         if returned is None:
             self.running.wait(lambda: self.running.etcd_revision() > 0, 60, 'etcd is back')
             returned = time.monotonic()
         waiting = list(self.clients)
         while waiting:
-            waiting = [client for client in waiting if not self.is_well(client)]
-            self.assertLess(time.monotonic() - returned, 30, f'not well: {[c.url for c in waiting]}\n{self.running.log()}')
+            waiting = [client for client in waiting if not self.is_healthy(client)]
+            self.assertLess(time.monotonic() - returned, 30, f'not recovered: {[c.url for c in waiting]}\n{self.running.log()}')
             time.sleep(0.02)
         took = time.monotonic() - returned
-        print(f'well again through every node {took:.2f} s after the return')
-        self.assertLess(took, WELL_AGAIN + SLACK)
+        print(f'every node recovered {took:.2f} s after etcd came back')
+        self.assertLess(took, RECOVERY + SLACK)
         for client in self.clients:
             self.assertEqual(client.tag('outage/app', 'refused'), (None, False))
 
-    def is_well(self, client):
+    def is_healthy(self, client):
         try:
             if client.tag('outage/app', 'v1') != (self.digest, False):
                 return False
@@ -98,7 +99,3 @@ class Outage(ct.TestCase):
             return True
         except (AssertionError, *ct.NO_ANSWER):
             return False
-
-
-if __name__ == '__main__':
-    ct.main()

@@ -1,75 +1,79 @@
-#!/usr/bin/env python3
-"""A cluster that grows and shrinks under load: 3 nodes, 4, 5, one of them killed for ever, one drained, 3 again. Pulls go on,
-pushes too, a join moves the data once and a leave none, and every step ends with full redundancy by itself.
+"""Grows a cluster from three to five nodes under load, then shrinks it to three by losing one node and draining
+another.
 
-HANSA_RESIZE_MB: data before the first join (300). HANSA_SEED: other images and choices.
+Pulls and pushes must continue. A join must transfer the data once and a departure not at all, and each step must end in
+full redundancy without operator action.
+
+HANSA_RESIZE_MB: data pushed before the first join (default 300).
+HANSA_SEED: random seed.
 """
 import os
-import pathlib
 import random
-import sys
 import threading
 import time
 import urllib.parse
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
-import hansa_testing as ht  # noqa: E402
-import lasting_pushes as lp  # noqa: E402
+import pytest
+
+import cluster_testing as ct
+import hansa_testing as ht
+import continuous_pushes as pushes
+
+pytestmark = pytest.mark.nightly
 
 DATA = int(os.environ.get('HANSA_RESIZE_MB') or 300) * 1_000_000
 SEED = int(os.environ.get('HANSA_SEED') or 1)
-LAYER, LAYERS = 4_000_000, 3  # of the data; large enough to be sent by redirect
-LOAD_LAYER = 64_000  # of what is pushed meanwhile
+LAYER, LAYERS = 4_000_000, 3  # initial images; their layers are large enough to be redirected
+LOAD_LAYER = 64_000  # layer size of the images pushed during the test
 PUSHERS, PULLERS = 2, 4
-PAUSE = 0.1  # of a client between two images: the load is steady and leaves the machine to the cluster
-RETRY_AFTER = 1.0  # as clients do (go-containerregistry begins with a second): a member hears within 0.3 s who ended
-STALE_LIST = 5.0  # seconds for which clients still know a node that was killed
-BLOCKED = 1.0  # a push that takes longer was blocked
+PAUSE = 0.1  # seconds between a client's images; keeps the load steady and leaves CPU for the cluster
+RETRY_AFTER = 1.0  # seconds, like go-containerregistry's first retry; members detect a dead peer within 0.3 s
+STALE_LIST = 5.0  # seconds for which clients keep using a killed node
+BLOCKED = 1.0  # seconds; a slower push counts as blocked
 LONGEST_BLOCK = 5.0
 
 
 class Clients:
-    """What all clients know: the nodes, and the images that were acknowledged."""
+    """The state that all clients share: the node URLs and the acknowledged images."""
 
     def __init__(self, cluster):
-        self.mutex, self.images, self.urls, self.ending = threading.Lock(), [], list(cluster.urls), threading.Event()
-        self.pushed = 0  # bytes, acknowledged
+        self.mutex, self.images, self.urls, self.stopping = threading.Lock(), [], list(cluster.urls), threading.Event()
+        self.pushed = 0  # acknowledged bytes
 
     def pushed_image(self, repository, tag, image, size):
         with self.mutex:
             self.images.append((repository, tag, *image))
             self.pushed += size
 
-    def some(self, source, count):
+    def random_urls(self, rng, count):
         with self.mutex:
-            return source.sample(self.urls, min(count, len(self.urls)))
+            return rng.sample(self.urls, min(count, len(self.urls)))
 
-    def know(self, urls):
+    def set_urls(self, urls):
         with self.mutex:
             self.urls = list(urls)
 
 
 class Pusher(threading.Thread):
-    """Pushes an image until somebody takes it: through one node, and on any failure through the next."""
+    """Pushes images, and retries each through a random node until it is accepted."""
 
     def __init__(self, number, clients):
         super().__init__(daemon=True)
-        self.repository, self.clients, self.source = f'load/p{number}', clients, random.Random(f'{SEED} push {number}')
+        self.repository, self.clients, self.rng = f'load/p{number}', clients, random.Random(f'{SEED} push {number}')
         self.count, self.refused, self.times, self.last_error = 0, 0, [], ''
 
     def run(self):
-        while not self.clients.ending.wait(PAUSE):
+        while not self.clients.stopping.wait(PAUSE):
             self.count += 1
             began = time.monotonic()
             while not self.push():
                 self.refused += 1
                 if time.monotonic() - began > 60:
-                    break  # the check of the times fails
+                    break  # the latency check will fail the test
             self.times.append((began, time.monotonic() - began))
 
     def push(self):
-        node = ct.Node(self.clients.some(self.source, 1)[0], 10.0)
+        node = ct.Node(self.clients.random_urls(self.rng, 1)[0], 10.0)
         try:
             image = node.push_image(self.repository, f'v{self.count}', seed=SEED, layer_size=LOAD_LAYER)
             self.clients.pushed_image(self.repository, f'v{self.count}', image, 2 * LOAD_LAYER)
@@ -82,29 +86,29 @@ class Pusher(threading.Thread):
 
 
 class Puller(threading.Thread):
-    """Pulls images by tag with all their blobs; a pull that fails is tried once more, through another node."""
+    """Pulls images by tag with all their blobs, and retries a failed pull once through another node."""
 
     def __init__(self, number, clients):
         super().__init__(daemon=True)
-        self.clients, self.source = clients, random.Random(f'{SEED} pull {number}')
+        self.clients, self.rng = clients, random.Random(f'{SEED} pull {number}')
         self.count, self.retried, self.failed, self.redirected = 0, 0, [], 0
 
     def run(self):
-        while not self.clients.ending.wait(PAUSE):
+        while not self.clients.stopping.wait(PAUSE):
             with self.clients.mutex:
-                image = self.source.choice(self.clients.images)
-            first, second = self.clients.some(self.source, 2)
+                image = self.rng.choice(self.clients.images)
+            first, second = self.clients.random_urls(self.rng, 2)
             self.count += 1
-            trouble = self.pull(first, image)
-            if trouble:
+            failure = self.pull(first, image)
+            if failure:
                 self.retried += 1
                 time.sleep(RETRY_AFTER)
                 again = self.pull(second, image)
                 if again:
-                    self.failed.append(f'{image[:2]}: {trouble}; then {again}')
+                    self.failed.append(f'{image[:2]}: {failure}; then {again}')
 
     def pull(self, url, image):
-        """None, or what went wrong."""
+        """Pulls an image. Returns a description of the failure, or None on success."""
         repository, tag, digest, blobs = image
         node = ct.Node(url, 20.0)
         try:
@@ -119,16 +123,16 @@ class Puller(threading.Thread):
             node.close()
 
     def blob(self, node, path, digest):
-        answer = node.expect((200, 307), 'GET', path)
-        if answer.status == 307:
+        response = node.expect((200, 307), 'GET', path)
+        if response.status == 307:
             self.redirected += 1
-            parts = urllib.parse.urlsplit(answer.headers['Location'])
+            parts = urllib.parse.urlsplit(response.headers['Location'])
             other = ct.Node(f'{parts.scheme}://127.0.0.1:{parts.port}', 20.0)
             try:
-                answer = other.expect(200, 'GET', f'{parts.path}?{parts.query}')
+                response = other.expect(200, 'GET', f'{parts.path}?{parts.query}')
             finally:
                 other.close()
-        assert ht.sha256(answer.body) == digest, f'wrong bytes of {digest}'
+        assert ht.sha256(response.body) == digest, f'wrong content for {digest}'
 
 
 class NamedCluster(ct.TestCluster):
@@ -140,41 +144,41 @@ class NamedCluster(ct.TestCluster):
 class Resize(ct.TestCase):
     def test_a_cluster_grows_to_five_and_shrinks_to_three_under_load(self):
         self.start_all()
-        self.step('join of a fourth', lambda: self.join(), 4, held=True)
-        self.step('join of a fifth', lambda: self.join(), 5, held=True)
+        self.step('join of a fourth node', lambda: self.join(), 4, transfers_data=True)
+        self.step('join of a fifth node', lambda: self.join(), 5, transfers_data=True)
         leader = self.cluster.wait_leader()
         victim = leader if leader.number in (2, 3) else self.cluster.nodes[1]
         drained = self.cluster.nodes[2] if victim.number == 2 else self.cluster.nodes[1]
-        self.step('kill -9 of one for ever, with its etcd', lambda: self.lose(victim), 4)
-        self.step('drain of one', lambda: self.drain(drained), 3)
+        self.step('permanent loss of a node and its etcd', lambda: self.lose(victim), 4)
+        self.step('drain of a node', lambda: self.drain(drained), 3)
         self.end_all()
 
-    # --- the load ---
+    # --- load ---
 
     def start_all(self):
-        cluster = self.cluster = self.cluster_of_names()
+        cluster = self.cluster = self.named_cluster()
         self.clients, self.gone = Clients(cluster), set()
         client, number = ct.Node(cluster.urls[0], 60.0), 0
         while self.clients.pushed < DATA:
             number += 1
             image = client.push_image('data/app', f'v{number}', seed=SEED, layers=LAYERS, layer_size=LAYER)
             self.clients.pushed_image('data/app', f'v{number}', image, LAYERS * LAYER)
-        lp.wait_full(cluster, 3)
+        pushes.wait_full(cluster, 3)
         self.pushers = [Pusher(n, self.clients) for n in range(PUSHERS)]
         self.pullers = [Puller(n, self.clients) for n in range(PULLERS)]
         for thread in self.pushers + self.pullers:
             thread.start()
-        self.addCleanup(self.clients.ending.set)
+        self.addCleanup(self.clients.stopping.set)
 
-    def cluster_of_names(self):
+    def named_cluster(self):
         return super().cluster(kind=NamedCluster)
 
     def end_all(self):
-        self.clients.ending.set()
+        self.clients.stopping.set()
         for thread in self.pushers + self.pullers:
             thread.join(120)
             self.assertFalse(thread.is_alive(), 'a client hangs')
-        lp.wait_full(self.cluster, 3)
+        pushes.wait_full(self.cluster, 3)
         times = sorted((took, began) for p in self.pushers for began, took in p.times)
         blocked = [t for t in times if t[0] > BLOCKED]
         failed = [text for p in self.pullers for text in p.failed]
@@ -184,74 +188,77 @@ class Resize(ct.TestCase):
               f'{len(blocked)} longer than {BLOCKED:.0f} s', flush=True)
         self.assertEqual(failed, [])
         self.assertLessEqual(times[-1][0], LONGEST_BLOCK, [p.last_error for p in self.pushers])
-        spells = [began for _, began in sorted(blocked, key=lambda t: t[1])]
-        self.assertTrue(not spells or spells[-1] - spells[0] < LONGEST_BLOCK, f'pushes were blocked more than once: {spells}')
-        self.everything_is_everywhere()
+        blocked_at = [began for _, began in sorted(blocked, key=lambda t: t[1])]
+        self.assertTrue(not blocked_at or blocked_at[-1] - blocked_at[0] < LONGEST_BLOCK, f'pushes were blocked more than once: {blocked_at}')
+        self.check_all_replicated()
 
-    def everything_is_everywhere(self):
+    def check_all_replicated(self):
         nodes = [node for node in self.cluster.nodes if node.number not in self.gone]
         self.assertEqual(len(nodes), 3)
-        # A member is full once it holds what was there when the layout began; the last pushes follow within moments.
+        # A member counts as full once it stores what existed when the layout began. Later pushes arrive shortly after.
         blobs = {blob for _, _, digest, parts in self.clients.images for blob in (digest, *parts)}
-        self.cluster.wait(lambda: all(ct.holds(node, blob) for node in nodes for blob in blobs), 30,
-                          'every node holds every blob')
+        self.cluster.wait(lambda: all(ct.has_blob(node, blob) for node in nodes for blob in blobs), 30,
+                          'every node stores every blob')
         for node in nodes:
             client = ct.Node(node.url, 30.0)
             for repository, tag, digest, _ in self.clients.images:
                 self.assertEqual(client.tag(repository, tag), (digest, False))
             client.close()
 
-    # --- the steps ---
+    # --- steps ---
 
-    def step(self, name, action, members, held=False):
-        """Carries one out and waits for full redundancy. `held`: the data is to be moved once, else not at all."""
+    def step(self, name, action, members, transfers_data=False):
+        """Runs a step, waits for full redundancy and checks the bytes transferred.
+
+        The existing data may be transferred once if `transfers_data` is set, and otherwise not at all.
+        """
         with self.clients.mutex:
             before = self.clients.pushed
-        moved, began, nodes = self.moved(), time.monotonic(), self.living()
+        moved, began, nodes = self.moved(), time.monotonic(), self.live_count()
         action()
-        lp.wait_full(self.cluster, members, 300)
+        pushes.wait_full(self.cluster, members, 300)
         took, fetched = time.monotonic() - began, self.moved() - moved
         with self.clients.mutex:
             fresh = self.clients.pushed - before
-        # What is pushed meanwhile has two copies when it is acknowledged, and the other members fetch it.
+        # A blob pushed during the step has two replicas when it is acknowledged, and the other members fetch it.
         largest = max(members, nodes)
         for_load = fresh * (largest - 2)
-        allowed = for_load + (before if held else 0)
-        print(f'{name}: full after {took:.1f} s; members fetched {fetched / 1e6:.1f} MB; of {before / 1e6:.1f} MB before and '
-              f'{fresh / 1e6:.1f} MB pushed meanwhile {allowed / 1e6:.1f} MB are due', flush=True)
-        slack = PUSHERS * 2 * LOAD_LAYER * largest  # images under way at the beginning and at the end
+        allowed = for_load + (before if transfers_data else 0)
+        print(f'{name}: fully replicated after {took:.1f} s; members fetched {fetched / 1e6:.1f} MB, expected '
+              f'{allowed / 1e6:.1f} MB ({before / 1e6:.1f} MB stored before, {fresh / 1e6:.1f} MB pushed since)', flush=True)
+        slack = PUSHERS * 2 * LOAD_LAYER * largest  # pushes in progress at the start and end of the step
         self.assertLessEqual(fetched, 1.1 * allowed + slack, name)
 
-    def living(self):
+    def live_count(self):
         return len(self.cluster.nodes) - len(self.gone)
 
     def moved(self):
-        """Bytes that the living nodes fetched from others since their start; a node that ended keeps what it had."""
+        """Returns the total bytes that nodes have fetched from peers. A departed node counts with its last value."""
         self.seen = getattr(self, 'seen', {})
         for node in self.cluster.nodes:
             if node.number not in self.gone:
                 client = ct.Node(node.url, 10.0)
-                self.seen[node.number] = client.metrics()['hansa_fetched_bytes']
+                self.seen[node.number] = client.metrics()['hansa_fetched_bytes_total']
                 client.close()
         return sum(self.seen.values())
 
     def join(self):
         self.cluster.join(ct.NamedNode)
-        self.clients.know(node.url for node in self.cluster.nodes if node.number not in self.gone)
+        self.clients.set_urls(node.url for node in self.cluster.nodes if node.number not in self.gone)
 
     def leave(self, node):
         self.gone.add(node.number)
-        self.clients.know(n.url for n in self.cluster.nodes if n.number not in self.gone)
+        self.clients.set_urls(n.url for n in self.cluster.nodes if n.number not in self.gone)
 
     def lose(self, node):
         self.moved()
         identity = node.id
         self.cluster.kill(node.number, etcd=bool(node.etcd_pid))
-        time.sleep(STALE_LIST)  # clients do not know yet; their retries do
+        time.sleep(STALE_LIST)  # clients still try the dead node and must succeed on retry
         self.leave(node)
         config = self.cluster.nodes[0].config
         self.cluster.wait(lambda: self.cluster.hansa('cluster', 'forget', identity, config, check=False).returncode == 0, 60,
-                          'the lost member is given up')
+                          'the lost member is forgotten')
 
     def drain(self, node):
         config = self.cluster.nodes[0].config
@@ -261,7 +268,3 @@ class Resize(ct.TestCase):
         self.moved()
         self.leave(node)
         self.cluster.terminate(node.number)
-
-
-if __name__ == '__main__':
-    ct.main()

@@ -1,42 +1,43 @@
-#!/usr/bin/env python3
-"""Tags under many writers, on a cluster whose nodes and etcds are killed and paused: linearizable and lossless.
+"""Tests that tags stay linearizable and no write is lost while nodes and etcd members are killed and paused.
 
-HANSA_TAG_WRITES: acknowledged writes (600; 10,000 with HANSA_FULL; `./dev nemesis tags` makes 100,000).
-HANSA_TAG_FAULTS: rounds of faults (1). HANSA_SEED: another course of events.
+HANSA_TAG_WRITES: acknowledged writes (default 600; 10,000 with HANSA_FULL; `./dev nemesis tags` uses 100,000).
+HANSA_TAG_FAULTS: rounds of faults (default 1; 4 with HANSA_FULL).
+HANSA_SEED: random seed.
 """
 import os
-import pathlib
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import cluster_testing as ct  # noqa: E402
-from site_etcd import SiteCluster  # noqa: E402
-from tags_workload import Fault, Workload  # noqa: E402
+import pytest
 
-WRITES = int(os.environ.get('HANSA_TAG_WRITES') or (10_000 if ct.FULL else 600))
-ROUNDS = int(os.environ.get('HANSA_TAG_FAULTS') or (4 if ct.FULL else 1))
+import cluster_testing as ct
+import hansa_testing as ht
+from external_etcd import ExternalEtcdCluster
+from tags_workload import Fault, Workload
+
+pytestmark = pytest.mark.nightly
+
+WRITES = int(os.environ.get('HANSA_TAG_WRITES') or (10_000 if ht.FULL else 600))
+ROUNDS = int(os.environ.get('HANSA_TAG_FAULTS') or (4 if ht.FULL else 1))
 SEED = os.environ.get('HANSA_SEED', '1')
 
 
-class OfACluster(ct.TestCase):
+class TagsUnderFaults(ct.TestCase):
     def test_with_managed_etcd(self):
-        self.judge(self.cluster())
+        self.run_workload(self.cluster())
 
-    def test_with_the_sites_own_etcd(self):
+    def test_with_external_etcd(self):
         if 'HANSA_TAG_WRITES' in os.environ:
-            self.skipTest('the long run is on managed etcd')
-        self.judge(self.cluster(kind=SiteCluster))
+            self.skipTest('the long run uses managed etcd only')
+        self.run_workload(self.cluster(kind=ExternalEtcdCluster))
 
-    def judge(self, cluster):
+    def run_workload(self, cluster):
         report = Workload(cluster.urls, WRITES, faults_of(cluster, ROUNDS), seed=SEED).run()
         print(report.text())
         self.assertTrue(report.is_good(), report.text() + cluster.log())
 
 
 def faults_of(cluster, rounds):
-    """kill -9 and SIGSTOP of etcd's leader and of nodes, in turn."""
-    held = {}
+    """Returns faults that kill and pause the etcd leader and the nodes in turn."""
+    paused = {}
 
     def kill_leader():
         leader = cluster.wait_leader()
@@ -44,8 +45,8 @@ def faults_of(cluster, rounds):
         return []
 
     def pause_leader():
-        held['leader'] = cluster.wait_leader().etcd_pid
-        cluster.pause(held['leader'])
+        paused['leader'] = cluster.wait_leader().etcd_pid
+        cluster.pause(paused['leader'])
         return []
 
     def kill_node(number):
@@ -53,12 +54,12 @@ def faults_of(cluster, rounds):
         return [cluster.nodes[number - 1].url]
 
     def pause_node(number):
-        held[number] = cluster.nodes[number - 1].pid
-        cluster.pause(held[number])
+        paused[number] = cluster.nodes[number - 1].pid
+        cluster.pause(paused[number])
         return [cluster.nodes[number - 1].url]
 
-    def whole():
-        cluster.revive()
+    def wait_healthy():
+        cluster.restart_etcds()
         cluster.wait_ready()
         cluster.wait(lambda: all(node.etcd_pid for node in cluster.nodes), 60, 'every etcd runs again')
 
@@ -66,14 +67,10 @@ def faults_of(cluster, rounds):
     for turn in range(rounds):
         first, second = turn % len(cluster.nodes) + 1, (turn + 1) % len(cluster.nodes) + 1
         faults += [
-            Fault(f'kill -9 of the etcd leader ({turn})', kill_leader, whole),
-            Fault(f'SIGSTOP of the etcd leader ({turn})', pause_leader, lambda: cluster.resume(held['leader'])),
+            Fault(f'kill -9 of the etcd leader ({turn})', kill_leader, wait_healthy),
+            Fault(f'SIGSTOP of the etcd leader ({turn})', pause_leader, lambda: cluster.resume(paused['leader'])),
             Fault(f'kill -9 of node {first} ({turn})', lambda n=first: kill_node(n), lambda n=first: cluster.start(n)),
             Fault(f'SIGSTOP of node {second} ({turn})', lambda n=second: pause_node(n),
-                  lambda n=second: cluster.resume(held[n])),
+                  lambda n=second: cluster.resume(paused[n])),
         ]
     return faults
-
-
-if __name__ == '__main__':
-    ct.main()

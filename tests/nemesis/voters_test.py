@@ -1,25 +1,25 @@
-#!/usr/bin/env python3
-"""What happens to etcd's own data on real nodes: a voter's disk wiped while another is away (H3), all of it set back in
-time behind the views' backs (H2d)."""
+"""Tests the loss of etcd data: a voter is wiped while another is down (H3), or all voters are rolled back while the
+views keep their state (H2d)."""
 import json
-import pathlib
 import shutil
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import cluster_testing as ct  # noqa: E402
+import pytest
+
+import cluster_testing as ct
+
+pytestmark = pytest.mark.nightly
 
 TAGS = 30
 
 
 class WipedVoter(ct.TestCase):
-    def test_a_voter_wiped_while_another_is_away_loses_no_acknowledged_commit_and_becomes_whole_by_itself(self):
+    def test_voter_wiped_while_another_is_down_loses_no_commit_and_rejoins(self):
         cluster = self.cluster()
         one, two, three = cluster.nodes
         members = {m['ID'] for m in cluster.tool.voters()}
         client = cluster.clients(30.0)[0]
-        # B away: its etcd and its node. What is acknowledged now lies with A and C only.
+        # Call the nodes A, B and C. Kill B and its etcd, so that only A and C store the following commits.
         cluster.kill(2, etcd=True)
         digests = {}
 
@@ -31,13 +31,13 @@ class WipedVoter(ct.TestCase):
             push(number)
         cluster.wipe_voter(3)
         cluster.start(3, wait=False)
-        # A alone is no quorum, and the amnesiac must not make one with anybody.
+        # A alone is not a quorum, and the wiped voter C must not help to form one.
         with cluster.paused(one.etcd_pid):
             cluster.start(2, wait=False)
-            time.sleep(5)  # the span in which B and an amnesiac C would elect one of themselves
-            self.assertIsNone(cluster.etcd_leader(), 'a wiped voter made a quorum')
+            time.sleep(5)  # long enough for B and a wiped C to elect a leader, if they could
+            self.assertIsNone(cluster.etcd_leader(), 'a wiped voter formed a quorum')
         cluster.wait(lambda: cluster.etcd_leader() is not None, 60, 'A and B elect a leader')
-        # B's node listens once its view is confirmed, some time after etcd has a leader.
+        # Node B starts listening once its view is confirmed, which is some time after etcd has a leader.
         cluster.wait(lambda: one.is_ready() and two.is_ready(), 60, 'the nodes of A and B are ready')
         for number in (1, 2):
             reader = ct.Node(cluster.urls[number - 1], 30.0)
@@ -48,8 +48,8 @@ class WipedVoter(ct.TestCase):
         def three_again():
             now.clear()
             now.update(m['ID'] for m in cluster.tool.voters())
-            return len(now) == 3 and now != members  # until it is removed, the old one stands in the list
-        cluster.wait(three_again, 120, 'the wiped voter is a voter again, without a command')
+            return len(now) == 3 and now != members  # the old member stays listed until it is removed
+        cluster.wait(three_again, 120, 'the wiped voter rejoins without operator action')
         self.assertEqual(len(now & members), 2, 'the wiped voter must come back under another member id')
         cluster.wait_ready(60)
         reader = ct.Node(cluster.urls[2], 30.0)
@@ -58,13 +58,13 @@ class WipedVoter(ct.TestCase):
         reader.push_image('wiped/app', 'after')
 
 
-class SetBack(ct.TestCase):
-    def test_a_snapshot_restored_behind_the_views_backs_is_noticed_alarmed_and_nothing_wrong_is_served(self):
+class EtcdRollback(ct.TestCase):
+    def test_etcd_rollback_raises_an_alarm_and_no_wrong_tag_is_served(self):
         cluster = self.cluster()
         clients = cluster.clients(30.0)
         old = {f'v{n}': clients[0].push_image('back/app', f'v{n}', seed=n)[0] for n in range(5)}
-        copies = self.exchange(cluster, None)
-        cluster.wait(lambda: clients[1].tag('back/app', 'v0') == (old['v0'], False), 60, 'writes and reads go on')
+        copies = self.copy_or_restore_etcd(cluster, None)
+        cluster.wait(lambda: clients[1].tag('back/app', 'v0') == (old['v0'], False), 60, 'reads succeed again')
         new = {}
 
         def move(n):
@@ -74,10 +74,10 @@ class SetBack(ct.TestCase):
             cluster.wait(lambda n=number: move(n), 30, 'a push')
         for client in clients:
             self.assertEqual(client.tag('back/app', 'v1'), (new['v1'], False))
-        self.exchange(cluster, copies)
-        # Until an alarm stands, an answer is either marked or of the store as it is now.
-        wrong, well, end = [], set(), time.monotonic() + 60
-        while len(well) < len(clients) and time.monotonic() < end:
+        self.copy_or_restore_etcd(cluster, copies)
+        # Every response must either be marked stale or match the rolled-back store.
+        wrong, recovered, end = [], set(), time.monotonic() + 60
+        while len(recovered) < len(clients) and time.monotonic() < end:
             for client in clients:
                 for tag in ('v1', 'v7'):
                     try:
@@ -87,33 +87,36 @@ class SetBack(ct.TestCase):
                     if not stale and digest != old.get(tag):
                         wrong.append((client.url, tag, digest))
                     elif not stale:
-                        well.add(client.url)
-        self.assertEqual(wrong, [], 'answers of a history that never was')
-        self.assertEqual(len(well), 3, f'not every node answers again: {well}\n{cluster.log()}')
+                        recovered.add(client.url)
+        self.assertEqual(wrong, [], 'responses came from the discarded history')
+        self.assertEqual(len(recovered), 3, f'only these nodes recovered: {recovered}\n{cluster.log()}')
         text = cluster.hansa('cluster', 'status', cluster.nodes[0].config, check=False)
         self.assertIn('rewound', (text.stdout + text.stderr).lower() + cluster.log().lower())
         alarms = [json.dumps(tool_status(node)) for node in cluster.nodes]
-        self.assertTrue(any('alarm' in text for text in alarms), alarms)
+        self.assertTrue(any('"alarm": "rewound"' in text for text in alarms), alarms)
 
-    def exchange(self, cluster, copies):
-        """Stops every node and etcd's processes in one go; copies etcd's data away, or puts copies in its place; starts
-        all again. The views stay as they are."""
-        folders = [node.data / 'etcd' / 'member' for node in cluster.nodes]
+    def copy_or_restore_etcd(self, cluster, copies):
+        """Pauses all nodes, stops all etcds, saves or restores etcd's data, and resumes the nodes.
+
+        If `copies` is None, saves the data and returns the copies. Otherwise restores `copies`. The views are not
+        changed.
+        """
+        directories = [node.data / 'etcd' / 'member' for node in cluster.nodes]
         nodes = [node.pid for node in cluster.nodes]
-        for pid in nodes:  # they must not start etcd again in between
+        for pid in nodes:  # keep the nodes from restarting etcd meanwhile
             cluster.pause(pid)
         for node in cluster.nodes:
             pid = node.etcd_pid
             ct.tool.send(pid, 15)
             self.assertTrue(node.wait_end(pid, 30) or not ct.tool.command_line(pid))
         made = []
-        for number, folder in enumerate(folders):
+        for number, directory in enumerate(directories):
             if copies is None:
-                made.append(self.folder / f'copy{number}')
-                shutil.copytree(folder, made[-1])
+                made.append(self.directory / f'copy{number}')
+                shutil.copytree(directory, made[-1])
             else:
-                shutil.rmtree(folder)
-                shutil.copytree(copies[number], folder)
+                shutil.rmtree(directory)
+                shutil.copytree(copies[number], directory)
         for pid in nodes:
             cluster.resume(pid)
         cluster.wait(lambda: cluster.etcd_leader() is not None, 60, 'etcd is back')
@@ -123,7 +126,3 @@ class SetBack(ct.TestCase):
 def tool_status(node):
     status, body = ct.tool.get(node.url + '/v2/_hansa/cluster')
     return json.loads(body) if status == 200 else {}
-
-
-if __name__ == '__main__':
-    ct.main()

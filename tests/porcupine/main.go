@@ -1,10 +1,13 @@
-// Judges histories of registers with Porcupine, a linearizability checker that knows nothing of Hansa's own
-// (tests/lib/linearizability.py, sim/history.h).
+// Checks register histories with Porcupine, a linearizability checker that is independent of Hansa's own
+// (tests/lib/linearizability.py, sim/checkers).
 //
-// Standard input: one register a line, {"name": "...", "operations": [[kind, value, call, end], ...]}; kind is "put",
-// "create" (a put that needs an absent one), "get" or "delete"; value a string or null (absent); call and end are nanoseconds, end null where no answer came: the
-// write happened at any time after its call, or never. Standard output: {"checked": N, "operations": N, "illegal": [names],
-// "undecided": [names]}.
+// Standard input has one register per line: {"name": "...", "operations": [[kind, value, call, end], ...]}.
+//   - kind is "put", "create" (a put that requires an absent value), "get" or "delete".
+//   - value is a string, or null for an absent value.
+//   - call and end are in nanoseconds. A null end means that there was no response, so the write may have taken
+//     effect at any time after its call, or never.
+//
+// Standard output is {"checked": N, "operations": N, "illegal": [names], "undecided": [names]}.
 package main
 
 import (
@@ -21,8 +24,8 @@ import (
 )
 
 const (
-	maxLine = 256 << 20       // bytes of one register's history
-	limit   = 2 * time.Minute // for one register
+	maxLine = 256 << 20       // maximum bytes per input line
+	limit   = 2 * time.Minute // timeout per register
 	workers = 2
 )
 
@@ -31,7 +34,7 @@ type register struct {
 	Operations [][]json.RawMessage `json:"operations"`
 }
 
-// A value of a register; absent: there is none.
+// The value of a register. The zero value means absent.
 type value struct {
 	text    string
 	present bool
@@ -39,69 +42,69 @@ type value struct {
 
 type request struct {
 	write  bool
-	create bool  // only where nothing is
-	value  value // of a write: the new one
+	create bool  // requires an absent value
+	value  value // the value to write
 }
 
 var model = porcupine.Model{
 	Init: func() any { return value{} },
 	Step: func(state, input, output any) (bool, any) {
-		asked := input.(request)
-		if asked.write {
-			return !asked.create || !state.(value).present, asked.value
+		req := input.(request)
+		if req.write {
+			return !req.create || !state.(value).present, req.value
 		}
 		return state.(value) == output.(value), state
 	},
 }
 
-func operation(words []json.RawMessage, client int) (porcupine.Operation, error) {
+func operation(fields []json.RawMessage, client int) (porcupine.Operation, error) {
 	var kind string
 	var text *string
 	var call int64
 	var end *int64
-	if len(words) != 4 {
-		return porcupine.Operation{}, fmt.Errorf("an operation has 4 words, not %d", len(words))
+	if len(fields) != 4 {
+		return porcupine.Operation{}, fmt.Errorf("an operation must have 4 fields, not %d", len(fields))
 	}
 	for i, target := range []any{&kind, &text, &call, &end} {
-		if err := json.Unmarshal(words[i], target); err != nil {
+		if err := json.Unmarshal(fields[i], target); err != nil {
 			return porcupine.Operation{}, err
 		}
 	}
-	given := value{}
+	val := value{}
 	if text != nil {
-		given = value{*text, true}
+		val = value{*text, true}
 	}
-	done := porcupine.Operation{ClientId: client, Call: call, Return: math.MaxInt64}
+	op := porcupine.Operation{ClientId: client, Call: call, Return: math.MaxInt64}
 	if end != nil {
-		done.Return = *end
+		op.Return = *end
 	}
 	switch kind {
 	case "put", "create", "delete":
-		done.Input = request{write: true, create: kind == "create", value: given}
+		op.Input = request{write: true, create: kind == "create", value: val}
 	case "get":
-		done.Input, done.Output = request{}, given
+		op.Input, op.Output = request{}, val
 	default:
-		return done, fmt.Errorf("an operation is put, create, get or delete, not %q", kind)
+		return op, fmt.Errorf("the kind must be put, create, get or delete, not %q", kind)
 	}
-	return done, nil
+	return op, nil
 }
 
-// A write of unknown outcome that nobody saw explains nothing: without it the search is smaller and its verdict the same.
-func withoutUnseen(operations []porcupine.Operation) []porcupine.Operation {
+// Drops writes with an unknown outcome that no operation observed. This shrinks the search and keeps the verdict.
+func dropUnobserved(operations []porcupine.Operation) []porcupine.Operation {
 	seen := map[value]bool{}
 	for _, one := range operations {
-		asked := one.Input.(request)
-		if !asked.write {
+		req := one.Input.(request)
+		if !req.write {
 			seen[one.Output.(value)] = true
 		}
-		if asked.create {
+		if req.create {
 			seen[value{}] = true
 		}
 	}
 	kept := operations[:0]
 	for _, one := range operations {
-		asked := one.Input.(request)
-		if asked.write && one.Return == math.MaxInt64 && !seen[asked.value] {
+		req := one.Input.(request)
+		if req.write && one.Return == math.MaxInt64 && !seen[req.value] {
 			continue
 		}
 		kept = append(kept, one)
@@ -109,20 +112,20 @@ func withoutUnseen(operations []porcupine.Operation) []porcupine.Operation {
 	return kept
 }
 
-func judge(line []byte) (string, int, porcupine.CheckResult, error) {
+func check(line []byte) (string, int, porcupine.CheckResult, error) {
 	var one register
 	if err := json.Unmarshal(line, &one); err != nil {
 		return "", 0, porcupine.Unknown, err
 	}
 	operations := make([]porcupine.Operation, 0, len(one.Operations))
-	for i, words := range one.Operations {
-		parsed, err := operation(words, i)
+	for i, fields := range one.Operations {
+		parsed, err := operation(fields, i)
 		if err != nil {
 			return one.Name, 0, porcupine.Unknown, err
 		}
 		operations = append(operations, parsed)
 	}
-	return one.Name, len(operations), porcupine.CheckOperationsTimeout(model, withoutUnseen(operations), limit), nil
+	return one.Name, len(operations), porcupine.CheckOperationsTimeout(model, dropUnobserved(operations), limit), nil
 }
 
 func main() {
@@ -141,7 +144,7 @@ func main() {
 		go func() {
 			defer running.Done()
 			for line := range lines {
-				name, count, result, err := judge(line)
+				name, count, result, err := check(line)
 				lock.Lock()
 				if err != nil {
 					fmt.Fprintf(os.Stderr, "porcupine-check: %s: %v\n", name, err)

@@ -1,28 +1,26 @@
-#!/usr/bin/env python3
-"""What went wrong in other registries with users and rights, tried here: routes, lists, passwords, revocation, secrets.
+"""Replays security advisories of other registries about routes, listings, passwords, revocation and secrets.
 
-One test per advisory; docs/advisories.md lists all of them with the tests that stand elsewhere.
+Each test covers one advisory. docs/reference/advisories.md lists all advisories, including those tested elsewhere.
 """
 import base64
 import http.client
 import json
 import os
-import pathlib
 import random
 import re
 import subprocess
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
-import hostile_corpus as hc  # noqa: E402
+import pytest
+
+import hansa_testing as ht
+import hostile_corpus as hc
 
 JSON_BODY = {'Content-Type': ht.OCI_MANIFEST}
 NAME = 'team/app'
 METRICS = {'enable': True, 'prometheus': {'path': '/metrics'}}
 
-# Who needs what: (method, pattern of the route, the path that is asked, what one of is needed).
+# The permission that each route requires: (method, route pattern, path to request, required permission).
 ROUTES = [
     ('GET', '/v2/', '/v2/', 'login'),
     ('GET', '/v2/_catalog', '/v2/_catalog', 'login'),
@@ -49,7 +47,7 @@ ROUTES = [
     ('GET', '/readyz', '/readyz', 'nothing'),
     ('GET', '/startupz', '/startupz', 'nothing'),
 ]
-RIGHTS = {'nobody': [], 'reader': ['read'], 'creator': ['create'], 'updater': ['update'], 'deleter': ['delete'],
+RIGHTS = {'guest': [], 'reader': ['read'], 'creator': ['create'], 'updater': ['update'], 'deleter': ['delete'],
           'puller': ['read', 'create'], 'owner': ht.ALL_ACTIONS, 'watcher': []}
 
 
@@ -61,7 +59,7 @@ def rights_config(**more):
 
 
 class Matrix(ht.TestCase):
-    """One repository, and a user for each right."""
+    """Checks every route against one repository, with one user for each permission."""
 
     def setUp(self):
         super().setUp()
@@ -73,7 +71,7 @@ class Matrix(ht.TestCase):
     def path(self, text):
         return text.replace('{name}', NAME).replace('{digest}', self.digest).replace('{layer}', self.layer)
 
-    def may(self, user, need):
+    def is_allowed(self, user, need):
         if need == 'nothing':
             return True
         if user is None:
@@ -90,27 +88,27 @@ class Matrix(ht.TestCase):
         tags = json.loads(self.target.request('GET', f'/v2/{NAME}/tags/list', user='owner').body)['tags']
         self.assertEqual(tags, ['v1'])
 
-    def test_gitea_cve_2025_68941_every_route_asks_for_its_right(self):
-        """Gitea's token scopes were missed on one more route each; here the table of routes is gone through."""
+    def test_gitea_cve_2025_68941_every_route_checks_its_permission(self):
+        """Gitea repeatedly missed the token scope check on a route. This test covers every route in the source code."""
         source = (ht.ROOT / 'src/api/distribution/distribution.cc').read_text()
         names = dict(re.findall(r'const std::string (\w+) = "([^"]+)";', source))
         methods = {'get': 'GET', 'head': 'HEAD', 'put': 'PUT', 'post': 'POST', 'patch': 'PATCH', 'del': 'DELETE'}
         served = {(methods[method], literal or names[name])
                   for method, literal, name in re.findall(r'\{(\w+), (?:"([^"]+)"|(\w+)), Need::', source)}
         tried = {(method, pattern) for method, pattern, *_ in ROUTES}
-        self.assertEqual(served - tried, set(), 'a route is not tried here')
+        self.assertEqual(served - tried, set(), 'a route is missing from ROUTES')
         self.assertGreaterEqual(len(served), 17)
-        beside, made = set(), set()
+        other_routes, route_files = set(), set()
         for file in sorted((ht.ROOT / 'src/api').rglob('*.cc')):
             source = file.read_text()
             for literal, name in re.findall(r'\.pattern = (?:"([^"]+)"|(?:std::string\()?([\w.]+))', source):
-                named = re.search(rf'{re.escape(name)} = "([^"]+)"', source) if name else None
-                beside.add(literal or (named and named.group(1)) or f'{file.name}: {name}')
-                made.add(file.name)
-        # The place of the metrics is configured, and the pages are a list of their own, below.
-        beside -= {'operations.cc: metrics_path', 'cluster_page.cc: one.path'}
-        self.assertEqual(beside - {pattern for _, pattern, *_ in ROUTES}, set(), 'a route is not tried here')
-        self.assertEqual(made, {'cluster_page.cc', 'operations.cc', 'token.cc'})
+                definition = re.search(rf'{re.escape(name)} = "([^"]+)"', source) if name else None
+                other_routes.add(literal or (definition and definition.group(1)) or f'{file.name}: {name}')
+                route_files.add(file.name)
+        # The metrics path is configurable, and the status pages are checked separately below.
+        other_routes -= {'operations.cc: metrics_path', 'cluster_page.cc: file.path'}
+        self.assertEqual(other_routes - {pattern for _, pattern, *_ in ROUTES}, set(), 'a route is missing from ROUTES')
+        self.assertEqual(route_files, {'cluster_page.cc', 'operations.cc', 'token.cc'})
         pages = re.findall(r'\{"(/cluster[^"]*)", "', (ht.ROOT / 'src/api/cluster_page.cc').read_text())
         self.assertGreaterEqual(len(pages), 8)
         for path in pages:
@@ -120,33 +118,33 @@ class Matrix(ht.TestCase):
                 body, fields = self.body_of(method, need)
                 answer = self.target.request(method, self.path(path), body, fields, user)
                 refused = 401 if user is None else 403
-                expected = self.may(user, need)
+                expected = self.is_allowed(user, need)
                 self.assertEqual(answer.status != refused, expected, f'{user} {method} {path}: {answer.status}')
                 if expected:
                     self.assertNotIn(answer.status, (401, 403), f'{user} {method} {path}')
         self.assert_untouched()
 
-    def test_cve_2024_41110_a_request_without_a_body_or_with_too_much_is_authorized_all_the_same(self):
-        """Moby's plugins were not asked when the length was 0, and (CVE-2026-34040) when there was too much of it."""
+    def test_cve_2024_41110_requests_with_empty_or_huge_bodies_are_still_authorized(self):
+        """Moby skipped its authorization plugins for an empty body and (CVE-2026-34040) for an oversized one."""
         for method, _, path, need in ROUTES:
             if need in ('nothing', 'login', 'read', 'metrics'):
                 continue
-            login = 'Authorization: Basic ' + base64.b64encode(b'nobody:nobody').decode()
+            login = 'Authorization: Basic ' + base64.b64encode(b'guest:guest').decode()
             for field in ('Content-Length: 0', 'Content-Length: 9223372036854775807', 'Transfer-Encoding: chunked'):
-                for who, status in (([], 401), ([login], 403)):
-                    lines = [f'{method} {self.path(path)} HTTP/1.1', f'Content-Type: {ht.OCI_MANIFEST}', field, *who]
+                for credentials, status in (([], 401), ([login], 403)):
+                    lines = [f'{method} {self.path(path)} HTTP/1.1', f'Content-Type: {ht.OCI_MANIFEST}', field, *credentials]
                     connection = self.target.connect(timeout=20)
                     connection.connect()
                     connection.sock.sendall(hc.request(*lines, body=b'0\r\n\r\n' if 'chunked' in field else b''))
                     answer = http.client.HTTPResponse(connection.sock)
                     answer.begin()
-                    self.assertEqual(answer.status, status, f'{method} {path} {field} {who}')
+                    self.assertEqual(answer.status, status, f'{method} {path} {field} {credentials}')
                     answer.close()
                     connection.close()
         self.assert_untouched()
 
-    def test_cve_2020_29662_another_spelling_of_a_path_is_no_way_round_the_login(self):
-        """Harbor's catalog was open at a variant of its path: none gives content without credentials or rights."""
+    def test_cve_2020_29662_alternative_path_spellings_do_not_bypass_authentication(self):
+        """Harbor exposed its catalog under a variant of the path. No variant may return content without permission."""
         for _, _, path, need in ROUTES:
             if need == 'nothing':
                 continue
@@ -158,7 +156,7 @@ class Matrix(ht.TestCase):
                          '/api' + path, f'http://localhost{path}', path.replace('/', '%2F'), path.replace('a', '%61')}
             for spelling in spellings:
                 for fields in ({}, {'X-Original-URL': '/livez', 'X-Forwarded-User': 'owner'}):
-                    for user in (None, 'nobody'):
+                    for user in (None, 'guest'):
                         if user and need == 'login':
                             continue
                         answer = self.target.request('GET', spelling, None, fields, user)
@@ -166,9 +164,9 @@ class Matrix(ht.TestCase):
                         self.assertNotIn(b'"repositories"', answer.body, spelling)
                         self.assertNotIn(b'"layers"', answer.body, spelling)
 
-    def test_cve_2019_19030_what_one_may_not_read_looks_as_what_is_not_there(self):
-        """Neither the status nor the words tell whether a hidden repository, tag or blob exists."""
-        for user, status in ((None, 401), ('nobody', 403), ('creator', 403)):
+    def test_cve_2019_19030_forbidden_and_missing_content_look_the_same(self):
+        """Neither the status nor the body reveals whether a hidden repository, tag or blob exists."""
+        for user, status in ((None, 401), ('guest', 403), ('creator', 403)):
             for path in ('manifests/v1', f'manifests/{self.digest}', f'blobs/{self.layer}', 'tags/list',
                          f'referrers/{self.digest}'):
                 for method in ('GET', 'HEAD'):
@@ -180,21 +178,21 @@ class Matrix(ht.TestCase):
                     self.assertEqual(answers[0], answers[1], f'{user} {method} {path}')
                     self.assertEqual(answers[0][0], status)
 
-    def test_cve_2019_16097_no_request_makes_a_user_or_an_administrator(self):
-        """There is no route for it, and fields of privilege in what is pushed mean nothing."""
-        wish = json.dumps({'username': 'eve', 'password': 'eve', 'has_admin_role': True, 'role_id': 1}).encode()
+    def test_cve_2019_16097_no_request_creates_a_user_or_an_administrator(self):
+        """No route creates users, and privilege fields in a pushed manifest have no effect."""
+        new_user = json.dumps({'username': 'eve', 'password': 'eve', 'has_admin_role': True, 'role_id': 1}).encode()
         for path in ('/api/users', '/api/v2.0/users', '/v2/_zot/ext/mgmt', '/v2/_hansa/users', '/auth/apikey'):
             for method in ('POST', 'PUT'):
-                answer = self.target.request(method, path, wish, {'Content-Type': 'application/json'}, 'nobody')
+                answer = self.target.request(method, path, new_user, {'Content-Type': 'application/json'}, 'guest')
                 self.assertIn(answer.status, (403, 404, 405), path)
-        marked = {**json.loads(self.image), 'has_admin_role': True, 'users': ['nobody'], 'actions': ht.ALL_ACTIONS}
-        pushed = self.target.request('PUT', f'/v2/{NAME}/manifests/v1', json.dumps(marked), JSON_BODY, 'updater')
+        privileged = {**json.loads(self.image), 'has_admin_role': True, 'users': ['guest'], 'actions': ht.ALL_ACTIONS}
+        pushed = self.target.request('PUT', f'/v2/{NAME}/manifests/v1', json.dumps(privileged), JSON_BODY, 'updater')
         self.assertEqual(pushed.status, 201)
         self.assertEqual(self.target.request('GET', '/v2/', user='eve:eve').status, 401)
-        self.assertEqual(self.target.request('GET', f'/v2/{NAME}/manifests/v1', user='nobody').status, 403)
+        self.assertEqual(self.target.request('GET', f'/v2/{NAME}/manifests/v1', user='guest').status, 403)
 
-    def test_cve_2026_4404_no_password_is_there_by_default(self):
-        """Harbor came with one; here only the users of the file log in, whatever name or password is tried."""
+    def test_cve_2026_4404_there_is_no_default_password(self):
+        """Harbor shipped with a default password. Here only the users in the password file can log in."""
         for user in ('admin', 'root', 'harbor', 'zot', 'hansa', 'quay', 'test', 'anonymous', '', 'owner'):
             for word in ('Harbor12345', 'admin', 'password', 'hansa', '', *RIGHTS):
                 if word == user == 'owner':
@@ -204,8 +202,8 @@ class Matrix(ht.TestCase):
 
 
 class Lists(ht.TestCase):
-    def test_cve_2019_19029_what_is_asked_for_in_a_list_is_a_text_and_no_statement(self):
-        """Texts with the marks of SQL are compared byte by byte as any other, and filter what they should."""
+    def test_cve_2019_19029_listing_parameters_are_not_interpreted_as_sql(self):
+        """Parameters that contain SQL syntax are compared byte by byte and filter the results like any other text."""
         server = self.server(config={'log': {'level': 'warn'}, 'storage': {'gc': False}})
         names = ['a', 'a/b', 'a_b', 'a-b', 'b', 'c/d', 'or', 'z']
         subject = [server.push_image(name, tag, seed=1) for name in names for tag in ('v1', 'V1', '_x')][0]
@@ -225,45 +223,47 @@ class Lists(ht.TestCase):
         found = json.loads(server.request('GET', f'/v2/a/referrers/{subject}?artifactType=a/x').body)
         self.assertEqual(len(found['manifests']), 1)
 
-    def test_cve_2026_28699_a_list_shows_each_caller_what_that_caller_may_read(self):
-        """Drawn rights, every page size, every caller: the pages together are what the rights say, links included."""
-        source = random.Random(11)
+    def test_cve_2026_28699_listings_show_only_what_the_caller_may_read(self):
+        """With random permissions, the pages and their links name exactly the readable repositories, at any page size.
+        """
+        rng = random.Random(11)
         users = ['ann', 'ben', 'cat']
         names = [f'r{number}/app' for number in range(12)]
-        may = {name: [user for user in [None, *users] if source.random() < 0.4] for name in names}
+        readers_of = {name: [user for user in [None, *users] if rng.random() < 0.4] for name in names}
         policies = {name: {'anonymousPolicy': ['read'] if None in readers else [],
                            'policies': [{'users': [u for u in readers if u] or ['other'], 'actions': ['read']},
-                                        {'users': ['root'], 'actions': ht.ALL_ACTIONS}]} for name, readers in may.items()}
+                                        {'users': ['root'], 'actions': ht.ALL_ACTIONS}]} for name, readers in readers_of.items()}
         server = self.server(users={user: user for user in [*users, 'root']}, config={
             'log': {'level': 'warn'}, 'storage': {'gc': False}, 'http': {'accessControl': {'repositories': policies}}})
         for name in names:
             server.push_image(name, 'v1', layers=1, user='root')
         for user in (None, *users):
-            right = [name for name in sorted(names) if user in may[name]]
+            readable = [name for name in sorted(names) if user in readers_of[name]]
             for size in (1, 2, 5, 100):
                 seen, path = [], f'/v2/_catalog?n={size}'
                 while path:
                     answer = server.request('GET', path, user=user)
                     page = json.loads(answer.body)['repositories']
                     self.assertLessEqual(len(page), size)
-                    self.assertTrue(page or not right, 'a link leads to names that are hidden')
+                    self.assertTrue(page or not readable, 'a Link header leads to a page with only hidden names')
                     seen += page
                     link = answer.headers['Link']
                     for name in names:
-                        self.assertFalse(link and name.replace('/', '%2F') in link and name not in right, link)
+                        self.assertFalse(link and name.replace('/', '%2F') in link and name not in readable, link)
                     path = link[1:link.index('>')] if link else None
-                self.assertEqual(seen, right, f'{user}, {size} at a time')
+                self.assertEqual(seen, readable, f'{user}, {size} at a time')
             for name in names:
                 status = server.request('GET', f'/v2/{name}/tags/list', user=user).status
-                self.assertEqual(status == 200, name in right, f'{user} {name}')
+                self.assertEqual(status == 200, name in readable, f'{user} {name}')
 
 
 class Passwords(ht.TestCase):
-    def test_cve_2020_13794_the_time_of_a_name_is_the_same_for_every_password(self):
-        """Where hashes cost differently, a name whose time jumps would be known as nobody's."""
+    @pytest.mark.exclusive
+    def test_cve_2020_13794_login_time_for_a_name_does_not_depend_on_the_password(self):
+        """If hashes differ in cost, a response time that varies for one name would reveal that the user is unknown."""
         lines = [ht.run('htpasswd', '-nbB', '-C', str(cost), user, 'right').stdout for user, cost in (('alice', 4), ('bob', 11))]
-        (self.folder / 'users').write_text(''.join(lines))
-        server = self.server(config={'http': {'auth': {'htpasswd': {'path': str(self.folder / 'users')}}}})
+        (self.directory / 'users').write_text(''.join(lines))
+        server = self.server(config={'http': {'auth': {'htpasswd': {'path': str(self.directory / 'users')}}}})
 
         def quickest(user):
             times = []
@@ -273,19 +273,20 @@ class Passwords(ht.TestCase):
                 times.append(time.monotonic() - start)
             return min(times)
         for name in ('alice', 'bob', 'carol', 'dan', 'eve', 'frank'):
-            # A zero byte ends what crypt(3) reads, so no password may have one.
+            # crypt(3) stops reading at a zero byte, so such passwords are rejected and must be timed too.
             times = [quickest(f'{name}:{word}{number}') for word in ('wrong', 'wrong\0') for number in range(3)]
             # One hash costs 128 times the other.
             self.assertLess(max(times), 10 * min(times) + 0.03, f'{name}: {times}')
 
-    def test_cve_2020_13794_a_name_that_is_no_users_is_refused_in_the_same_words_and_time(self):
-        """CVE-2023-20902 and Dragonfly's CVE-2025-59350 too: an unknown user costs a hash as a known one does."""
-        (self.folder / 'users').write_text(ht.run('htpasswd', '-nbB', '-C', '9', 'alice', 'right').stdout)
-        server = self.server(config={'http': {'auth': {'htpasswd': {'path': str(self.folder / 'users')}}}})
-        answers, times = {}, {'alice': [], 'nobody': []}
+    def test_cve_2020_13794_unknown_user_gets_the_same_response_in_the_same_time(self):
+        """An unknown user costs one hash, like a known user. Also covers CVE-2023-20902 and Dragonfly CVE-2025-59350.
+        """
+        (self.directory / 'users').write_text(ht.run('htpasswd', '-nbB', '-C', '9', 'alice', 'right').stdout)
+        server = self.server(config={'http': {'auth': {'htpasswd': {'path': str(self.directory / 'users')}}}})
+        answers, times = {}, {'alice': [], 'guest': []}
         known, unknown = 1, 0
         for turn in range(60):
-            # The quickest of each has met the least of what else this machine does.
+            # The fastest attempt is the one least disturbed by other load on the machine.
             if turn >= 12 and known / 2 < unknown < known * 2:
                 break
             for user in times:
@@ -294,68 +295,68 @@ class Passwords(ht.TestCase):
                 times[user].append(time.monotonic() - start)
                 fields = sorted((k, v) for k, v in answer.headers.items() if k != 'Date')
                 answers.setdefault(user, (answer.status, answer.body, fields))
-            known, unknown = min(times['alice']), min(times['nobody'])
-        self.assertEqual(answers['alice'], answers['nobody'])
+            known, unknown = min(times['alice']), min(times['guest'])
+        self.assertEqual(answers['alice'], answers['guest'])
         self.assertEqual(answers['alice'][0], 401)
-        self.assertGreater(known, 0.004, 'the hash is too cheap to tell')
+        self.assertGreater(known, 0.004, 'the hash is too cheap to measure')
         self.assertGreater(unknown, known / 2)
         self.assertLess(unknown, known * 2)
 
-    def until(self, what, seconds=20):
-        ht.wait_for(what, seconds, 'the change is not in force')
+    def until(self, condition, seconds=20):
+        ht.wait_for(condition, seconds, 'the change takes effect')
 
     def replace(self, path, text):
         fresh = path.with_suffix('.new')
         fresh.write_text(text)
         os.replace(fresh, path)
 
-    def test_gitea_cve_2026_58422_who_is_removed_is_out_with_everything_that_was_open(self):
-        """GitLab's CVE-2026-6515 too: an open connection, a remembered password and a begun upload end too."""
+    def test_gitea_cve_2026_58422_removed_user_loses_all_access(self):
+        """Removal also applies to open connections, cached passwords and uploads. Also covers GitLab CVE-2026-6515."""
         server = self.server(users={'alice': 'a', 'bob': 'b'}, config={'storage': {'gc': False}})
-        place = server.request('POST', f'/v2/{NAME}/blobs/uploads/', user='bob').headers['Location']
-        self.assertEqual(server.request('PATCH', place, b'half', ht.OCTETS, 'bob').status, 202)
+        location = server.request('POST', f'/v2/{NAME}/blobs/uploads/', user='bob').headers['Location']
+        self.assertEqual(server.request('PATCH', location, b'half', ht.OCTETS, 'bob').status, 202)
         login = {'Authorization': 'Basic ' + base64.b64encode(b'bob:b').decode()}
-        line = server.connect()
-        line.request('GET', '/v2/', headers=login)
-        first = line.getresponse()
+        connection = server.connect()
+        connection.request('GET', '/v2/', headers=login)
+        first = connection.getresponse()
         first.read()
         self.assertEqual(first.status, 200)
-        ht.htpasswd(server.folder / 'next', {'alice': 'a'})
-        os.replace(server.folder / 'next', server.folder / 'htpasswd')
+        ht.htpasswd(server.directory / 'next', {'alice': 'a'})
+        os.replace(server.directory / 'next', server.directory / 'htpasswd')
 
         def refused():
-            line.request('GET', '/v2/', headers=login)
-            answer = line.getresponse()
+            connection.request('GET', '/v2/', headers=login)
+            answer = connection.getresponse()
             answer.read()
             return answer.status == 401
         self.until(refused)
-        end = f'{place}?digest={ht.sha256(b"half")}'
-        for method, path in (('PATCH', place), ('GET', place), ('PUT', end), ('DELETE', place)):
+        end = f'{location}?digest={ht.sha256(b"half")}'
+        for method, path in (('PATCH', location), ('GET', location), ('PUT', end), ('DELETE', location)):
             self.assertEqual(server.request(method, path, None, ht.OCTETS, 'bob').status, 401, method)
-        self.assertEqual(server.request('GET', place, user='alice').status, 404)  # nor is it anybody else's
+        self.assertEqual(server.request('GET', location, user='alice').status, 404)  # other users cannot take it over
 
-    def test_cve_2025_23208_who_leaves_a_group_leaves_its_rights(self):
-        """zot added groups at a login and never took one away; here they are what the configuration says now."""
+    def test_cve_2025_23208_user_removed_from_a_group_loses_its_permissions(self):
+        """zot added groups at login and never removed them. Here membership follows the current configuration."""
         rights = {'groups': {'dev': {'users': ['alice', 'bob']}},
                   'repositories': {'team/**': {'policies': [{'groups': ['dev'], 'actions': ht.ALL_ACTIONS}]}}}
         server = self.server(users={'alice': 'a', 'bob': 'b'}, config={'http': {'accessControl': rights}})
         server.push_image(NAME, 'v1', user='bob')
-        place = server.request('POST', f'/v2/{NAME}/blobs/uploads/', user='bob').headers['Location']
+        location = server.request('POST', f'/v2/{NAME}/blobs/uploads/', user='bob').headers['Location']
         server.config['http']['accessControl']['groups']['dev']['users'] = ['alice']
         self.replace(server.config_file, json.dumps(server.config))
         self.until(lambda: server.request('GET', f'/v2/{NAME}/manifests/v1', user='bob').status == 403)
-        self.assertEqual(server.request('PUT', f'{place}?digest={ht.sha256(b"")}', b'', ht.OCTETS, 'bob').status, 403)
+        self.assertEqual(server.request('PUT', f'{location}?digest={ht.sha256(b"")}', b'', ht.OCTETS, 'bob').status, 403)
         self.assertEqual(json.loads(server.request('GET', '/v2/_catalog', user='bob').body)['repositories'], [])
         self.assertEqual(server.request('GET', f'/v2/{NAME}/manifests/v1', user='alice').status, 200)
 
 
 class Secrets(ht.TestCase):
-    def test_cve_2025_48374_no_secret_is_written_where_others_read(self):
-        """GHSA-prh4-vhfh-24mj too: logs at their chattiest, the audit log, metrics and answers hold none of them."""
-        audit = self.folder / 'audit.log'
+    def test_cve_2025_48374_secrets_do_not_leak_into_logs_metrics_or_responses(self):
+        """Checks the debug log, the audit log, metrics, responses and stored files. Also covers GHSA-prh4-vhfh-24mj."""
+        audit = self.directory / 'audit.log'
         server = self.server(users={'alice': 'canary-right'}, config={
             'log': {'level': 'debug', 'audit': str(audit)}, 'extensions': {'metrics': METRICS}})
-        with open(server.folder / 'htpasswd', 'a') as users:  # a line that somebody wrote by hand
+        with open(server.directory / 'htpasswd', 'a') as users:  # a hand-written line with a plain password
             users.write('dave:canary-plain\n')
         server.stop()
         server.start()
@@ -376,13 +377,13 @@ class Secrets(ht.TestCase):
         connection.close()
         for path in ('/metrics', '/v2/_hansa/cluster', '/cluster'):
             answers.append(server.request('GET', path, user='alice'))
-        told = ht.run(ht.BINARY, 'cluster', 'status', server.config_file, check=False)
-        written = [server.log(), audit.read_text(), told.stdout, told.stderr]
+        status = ht.run(ht.BINARY, 'cluster', 'status', server.config_file, check=False)
+        written = [server.log(), audit.read_text(), status.stdout, status.stderr]
         written += [str(answer.headers) + answer.body.decode() for answer in answers]
         secrets = re.findall(r'"secret":\s*"([0-9a-f]{16,})"', ''.join(
             path.read_text(errors='replace') for path in server.root.glob('*.json')))
-        self.assertTrue(secrets, 'the key of the upload sessions is kept elsewhere now')
-        hashes = [line.split(':')[1] for line in (server.folder / 'htpasswd').read_text().split() if '$' in line]
+        self.assertTrue(secrets, 'the upload session key was not found; update this test')
+        hashes = [line.split(':')[1] for line in (server.directory / 'htpasswd').read_text().split() if '$' in line]
         self.assertTrue(hashes)
         for text in written:
             for secret in ('canary-', 'Y2FuYXJ5', 'YWxpY2U6', *secrets, *hashes):
@@ -391,26 +392,26 @@ class Secrets(ht.TestCase):
             if path.is_file():
                 self.assertNotIn(b'canary-', path.read_bytes(), path)
 
-    def test_cve_2025_48374_a_mistake_beside_a_secret_does_not_print_it(self):
-        """What `hansa verify` and `hansa serve` say of a wrong configuration never quotes a password or a key."""
+    def test_cve_2025_48374_configuration_errors_do_not_print_secrets(self):
+        """The error messages of `hansa verify` and `hansa serve` never quote a password or a key."""
         for more in ({'cluster': {'members': ['a:1', 'b:2'], 'hashKey': 'canary-short'}},
                      {'cluster': {'metadata': {'etcd': {'endpoints': [], 'username': 'u', 'password': 'canary-etcd'}}}},
                      {'cluster': {'hashKey': 'canary-7890123456', 'hashkez': 'canary-typo'}},
                      {'http': {'auth': {'ldap': {'bindPassword': 'canary-ldap', 'address': 'x'}}}},
                      {'extensions': {'events': {'sinks': [{'credentials': {'password': 'canary-sink'}}]}}}):
-            config = {'storage': {'rootDirectory': str(self.folder / 'root')},
+            config = {'storage': {'rootDirectory': str(self.directory / 'root')},
                       'http': {'address': '127.0.0.1', 'port': str(ht.free_port())}}
             ht.merge(config, more)
-            path = self.folder / 'config.json'
+            path = self.directory / 'config.json'
             path.write_text(json.dumps(config))
             for command in ('verify', 'serve'):
                 done = subprocess.run([str(ht.BINARY), command, str(path)], capture_output=True, text=True, timeout=30)
                 self.assertNotEqual(done.returncode, 0, more)
                 self.assertNotIn('canary', done.stdout + done.stderr)
 
-    def test_log_injection_a_line_of_the_log_is_one_record_whatever_a_client_sends(self):
-        """Line breaks, escapes and quotes of a client neither begin a record nor reach a terminal as they are."""
-        audit = self.folder / 'audit.log'
+    def test_log_injection_client_input_cannot_forge_a_log_record(self):
+        """Line breaks, escape sequences and quotes from a client are escaped, so they cannot start a new record."""
+        audit = self.directory / 'audit.log'
         server = self.server(config={'log': {'level': 'debug', 'audit': str(audit)}})
         evil = 'x"}\\n{"level":"forged"\\u001b[31m\u202e\u009b31m'
         for path in ('/v2/a%0d%0a%7b%22level%22%3a%22forged%22%7d/tags/list', '/v2/%1b%5b31m/tags/list',
@@ -429,7 +430,3 @@ class Secrets(ht.TestCase):
             record = json.loads(line)
             self.assertNotEqual(record.get('level'), 'forged')
             self.assertTrue(line.isascii() and line.isprintable(), line)
-
-
-if __name__ == '__main__':
-    ht.main()

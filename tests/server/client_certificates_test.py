@@ -1,27 +1,22 @@
-#!/usr/bin/env python3
-"""http.tls.cacert: a client's certificate names its user, and nobody comes in without a certificate or a password."""
+"""Tests http.tls.cacert: a client certificate identifies the user, and a client needs a certificate or a password."""
 import http.client
-import pathlib
 import ssl
-import sys
-import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
+import hansa_testing as ht
 
 
 class ClientCertificates(ht.TestCase):
-    def client(self, folder, name, ca=None):
-        """A client certificate with this common name; returns (certificate, key)."""
-        cert, key, request = folder / f'{name}.crt', folder / f'{name}.key', folder / f'{name}.csr'
+    def client(self, directory, name, ca=None):
+        """Issues a client certificate with the given common name. Returns (certificate, key)."""
+        cert, key, request = directory / f'{name}.crt', directory / f'{name}.key', directory / f'{name}.csr'
         ht.run('openssl', 'req', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes',
                '-keyout', key, '-out', request, '-subj', f'/CN={name}')
-        ca = ca or folder
+        ca = ca or directory
         ht.run('openssl', 'x509', '-req', '-in', request, '-CA', ca / 'ca.crt', '-CAkey', ca / 'ca.key',
                '-CAcreateserial', '-out', cert, '-days', '2')
         return cert, key
 
-    def ask(self, server, path, pair=None):
+    def status(self, server, path, pair=None):
         context = ssl.create_default_context(cafile=str(server.tls.ca))
         if pair:
             context.load_cert_chain(*map(str, pair))
@@ -35,25 +30,21 @@ class ClientCertificates(ht.TestCase):
             connection.close()
 
     def test_the_common_name_is_the_user(self):
-        certificates = ht.Certificates(self.folder / 'certs')
+        certificates = ht.Certificates(self.directory / 'certs')
         rights = {'repositories': {'**': {'policies': [{'users': ['builder'], 'actions': ht.ALL_ACTIONS}]}}}
         server = self.server(tls=certificates, config={
             'http': {'tls': {'cacert': str(certificates.ca)}, 'accessControl': rights}})
-        builder = self.client(self.folder / 'certs', 'builder')
-        guest = self.client(self.folder / 'certs', 'guest')
-        self.assertEqual(self.ask(server, '/v2/'), 401)
-        self.assertEqual(self.ask(server, '/v2/', builder), 200)
-        self.assertEqual(self.ask(server, '/v2/team/app/manifests/v1', builder), 404)
-        self.assertEqual(self.ask(server, '/v2/team/app/manifests/v1', guest), 403)
+        builder = self.client(self.directory / 'certs', 'builder')
+        guest = self.client(self.directory / 'certs', 'guest')
+        self.assertEqual(self.status(server, '/v2/'), 401)
+        self.assertEqual(self.status(server, '/v2/', builder), 200)
+        self.assertEqual(self.status(server, '/v2/team/app/manifests/v1', builder), 404)
+        self.assertEqual(self.status(server, '/v2/team/app/manifests/v1', guest), 403)
 
-    def test_certificates_of_strangers_are_refused_in_the_handshake(self):
-        certificates = ht.Certificates(self.folder / 'certs')
-        ht.Certificates(self.folder / 'strangers')
+    def test_certificates_from_an_unknown_ca_fail_the_handshake(self):
+        certificates = ht.Certificates(self.directory / 'certs')
+        ht.Certificates(self.directory / 'strangers')
         server = self.server(tls=certificates, config={'http': {'tls': {'cacert': str(certificates.ca)}}})
-        stranger = self.client(self.folder / 'strangers', 'builder')
+        stranger = self.client(self.directory / 'strangers', 'builder')
         with self.assertRaises((ssl.SSLError, ConnectionError, http.client.RemoteDisconnected)):
-            self.ask(server, '/v2/', stranger)
-
-
-if __name__ == '__main__':
-    ht.main()
+            self.status(server, '/v2/', stranger)

@@ -1,44 +1,44 @@
-#!/usr/bin/env python3
-"""Pushes beside a collection that never rests, at the smallest grace: none fails, none is broken, and what nothing
-reaches is gone within the bound of P7, its bytes too.
+"""Pushes images while garbage collection runs continuously with the shortest grace period.
 
-HANSA_PUSHES: how many (400; 5,000 with HANSA_FULL). HANSA_SEED: another course of events.
+No push may fail and no image may lose a blob. Unreferenced content, including its files, must be removed within the
+promised time (P7).
+
+HANSA_PUSHES sets the number of pushes (400, or 5,000 with HANSA_FULL). HANSA_SEED sets the random seed.
 """
-import http.client
 import json
 import os
-import pathlib
 import random
 import sys
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
+import pytest
 
-PUSHES = int(os.environ.get('HANSA_PUSHES') or (5000 if os.environ.get('HANSA_FULL') else 400))
+import hansa_testing as ht
+
+PUSHES = int(os.environ.get('HANSA_PUSHES') or (5000 if ht.FULL else 400))
 SEED = os.environ.get('HANSA_SEED', '1')
 GRACE, CYCLE = 4.0, 1.0  # seconds
-WITHIN_GRACE = 2.5  # seconds in which a client may rely on what it was told
-LEVEL = 1.5 * GRACE + 2 * CYCLE  # P7's bound for a record, per level of nesting: index, image, blob
+WITHIN_GRACE = 2.5  # seconds for which a client may rely on a response
+LEVEL = 1.5 * GRACE + 2 * CYCLE  # the time limit (P7) for each level of references: index, image, blob
 RECORDS = 3 * LEVEL
 BYTES = RECORDS + RECORDS + CYCLE
 CLIENTS = 6
 REPOSITORIES = ['alpha', 'beta/one', 'beta/two']
-TAGS = 12  # of each client in each repository, pushed over and over
+TAGS = 12  # per client and repository; they are overwritten repeatedly
 CONFIG = {'storage': {'gc': True, 'gcDelay': '4s', 'gcInterval': '1s'}, 'log': {'level': 'warn'}}
 SHARED = [random.Random(f'layer {n}').randbytes(size) for n, size in enumerate([500, 5_000, 40_000, 70_000] * 6)]
 
 
 class Client(threading.Thread):
-    """Pushes images in every way that relies on what is there already."""
+    """Pushes images in every way that relies on content already in the registry."""
 
     def __init__(self, server, number, budget):
         super().__init__(daemon=True)
         self.server, self.number, self.budget = server, number, budget
         self.random, self.connection = random.Random(f'{SEED} {number}'), server.connect()
         self.problem, self.pushed, self.tags = None, 0, {}
-        self.children = []  # untagged: (when, repository, descriptor, reached)
+        self.children = []  # untagged manifests: (push time, repository, descriptor, referenced digests)
 
     def run(self):
         ways = [self.push_image] * 4 + [self.push_child] * 3 + [self.push_index] * 2 + [self.delete_manifest]
@@ -49,7 +49,7 @@ class Client(threading.Thread):
         except Exception as error:  # reported by the main thread
             self.problem = error
 
-    def ask(self, expected, method, path, body=None, headers=None):
+    def request(self, expected, method, path, body=None, headers=None):
         self.connection.request(method, path, body=body, headers=headers or {})
         answer = self.connection.getresponse()
         answer.body = answer.read()
@@ -58,19 +58,19 @@ class Client(threading.Thread):
         return answer
 
     def blob(self, repository, data):
-        """As clients do: asks first, mounts where it may lie, uploads what is not there."""
+        """Pushes a blob like a real client: checks whether it exists, tries a mount, and otherwise uploads it."""
         digest = ht.sha256(data)
-        if self.ask((200, 404), 'HEAD', f'/v2/{repository}/blobs/{digest}').status == 200:
+        if self.request((200, 404), 'HEAD', f'/v2/{repository}/blobs/{digest}').status == 200:
             return
         if self.random.random() < 0.5:
             other = self.random.choice(REPOSITORIES)
-            if self.ask((201, 202), 'POST', f'/v2/{repository}/blobs/uploads/?mount={digest}&from={other}').status == 201:
+            if self.request((201, 202), 'POST', f'/v2/{repository}/blobs/uploads/?mount={digest}&from={other}').status == 201:
                 return
-        self.ask(201, 'POST', f'/v2/{repository}/blobs/uploads/?digest={digest}', data,
-                 {'Content-Type': 'application/octet-stream'})
+        self.request(201, 'POST', f'/v2/{repository}/blobs/uploads/?digest={digest}', data,
+                     {'Content-Type': 'application/octet-stream'})
 
     def image(self, repository):
-        """(manifest, digests that it reaches) with all its blobs pushed, some time before it is."""
+        """Pushes the blobs of a new image and sometimes pauses. Returns (manifest, referenced digests)."""
         layers = self.random.sample(SHARED, self.random.randrange(1, 4))
         config = json.dumps({'architecture': 'amd64', 'os': 'linux', 'seed': self.random.getrandbits(64)}).encode()
         for data in [config, *layers]:
@@ -82,45 +82,45 @@ class Client(threading.Thread):
         return json.dumps(manifest).encode(), {ht.sha256(data) for data in [config, *layers]}
 
     def put(self, repository, reference, body, kind):
-        self.ask(201, 'PUT', f'/v2/{repository}/manifests/{reference}', body, {'Content-Type': kind})
+        self.request(201, 'PUT', f'/v2/{repository}/manifests/{reference}', body, {'Content-Type': kind})
         return ht.sha256(body)
 
-    def tag(self, repository, body, kind, reached):
+    def tag(self, repository, body, kind, referenced):
         tag = f'c{self.number}t{self.random.randrange(TAGS)}'
-        self.tags[repository, tag] = reached | {self.put(repository, tag, body, kind)}
+        self.tags[repository, tag] = referenced | {self.put(repository, tag, body, kind)}
 
     def push_image(self):
         repository = self.random.choice(REPOSITORIES)
-        body, reached = self.image(repository)
-        self.tag(repository, body, ht.OCI_MANIFEST, reached)
+        body, referenced = self.image(repository)
+        self.tag(repository, body, ht.OCI_MANIFEST, referenced)
 
     def push_child(self):
-        """Without a tag; an index may name it while it is young."""
+        """Pushes an untagged manifest, which an index may reference within the grace period."""
         repository = self.random.choice(REPOSITORIES)
-        body, reached = self.image(repository)
+        body, referenced = self.image(repository)
         began = time.monotonic()
         digest = self.put(repository, ht.sha256(body), body, ht.OCI_MANIFEST)
         child = {'mediaType': ht.OCI_MANIFEST, 'digest': digest, 'size': len(body)}
-        self.children.append((began, repository, child, reached | {digest}))
+        self.children.append((began, repository, child, referenced | {digest}))
 
     def push_index(self):
-        young = [c for c in self.children if time.monotonic() - c[0] < WITHIN_GRACE]
-        self.children = young
-        if not young:
+        recent = [c for c in self.children if time.monotonic() - c[0] < WITHIN_GRACE]
+        self.children = recent
+        if not recent:
             return self.push_child()
-        repository = self.random.choice(young)[1]
-        chosen = [c for c in young if c[1] == repository][:3]
+        repository = self.random.choice(recent)[1]
+        chosen = [c for c in recent if c[1] == repository][:3]
         body = json.dumps({'schemaVersion': 2, 'mediaType': ht.OCI_INDEX, 'manifests': [c[2] for c in chosen]}).encode()
         self.tag(repository, body, ht.OCI_INDEX, set().union(*(c[3] for c in chosen)))
 
     def delete_manifest(self):
-        """With its tag: what it reached is needed no more, unless others share it."""
+        """Deletes a manifest and its tags. Its blobs become garbage unless other images share them."""
         if not self.tags:
             return self.push_image()
         repository, tag = self.random.choice(sorted(self.tags))
-        digest = self.ask(200, 'GET', f'/v2/{repository}/manifests/{tag}').headers['Docker-Content-Digest']
-        self.ask(202, 'DELETE', f'/v2/{repository}/manifests/{digest}')
-        self.tags = {key: reached for key, reached in self.tags.items() if key[0] != repository or digest not in reached}
+        digest = self.request(200, 'GET', f'/v2/{repository}/manifests/{tag}').headers['Docker-Content-Digest']
+        self.request(202, 'DELETE', f'/v2/{repository}/manifests/{digest}')
+        self.tags = {key: referenced for key, referenced in self.tags.items() if key[0] != repository or digest not in referenced}
 
 
 class Budget:
@@ -133,8 +133,8 @@ class Budget:
             return self.count >= 0
 
 
-def check_whole(test, server, repository, reference, seen):
-    """Everything that it reaches comes with the right bytes; returns the digests."""
+def check_complete(test, server, repository, reference, seen):
+    """Verifies the content of a manifest and of everything that it references. Returns the digests."""
     if (repository, reference) in seen:
         return set()
     seen.add((repository, reference))
@@ -142,25 +142,26 @@ def check_whole(test, server, repository, reference, seen):
     test.assertEqual(answer.status, 200, f'{repository}:{reference} {answer.body[:300]!r}')
     digest = answer.headers['Docker-Content-Digest']
     test.assertEqual(ht.sha256(answer.body), digest)
-    manifest, reached = json.loads(answer.body), {digest}
+    manifest, referenced = json.loads(answer.body), {digest}
     for child in manifest.get('manifests', []):
-        reached |= check_whole(test, server, repository, child['digest'], seen) | {child['digest']}
+        referenced |= check_complete(test, server, repository, child['digest'], seen) | {child['digest']}
     for part in [manifest['config'], *manifest['layers']] if 'config' in manifest else []:
         if (repository, part['digest']) not in seen:
             seen.add((repository, part['digest']))
             blob = server.request('GET', f'/v2/{repository}/blobs/{part["digest"]}')
-            test.assertEqual((blob.status, ht.sha256(blob.body)), (200, part['digest']), f'of {repository}:{reference}')
-        reached.add(part['digest'])
-    return reached
+            test.assertEqual((blob.status, ht.sha256(blob.body)), (200, part['digest']), f'in {repository}:{reference}')
+        referenced.add(part['digest'])
+    return referenced
 
 
 def files_of(server):
-    folder = server.root / 'blobs/sha256'
-    return {f'sha256:{file.name}' for file in folder.glob('??/*') if not file.name.endswith('.crc')}
+    directory = server.root / 'blobs/sha256'
+    return {f'sha256:{file.name}' for file in directory.glob('??/*') if not file.name.endswith('.crc')}
 
 
+@pytest.mark.slow
 class Collection(ht.TestCase):
-    def test_pushes_beside_collection_are_whole_and_what_nothing_reaches_goes(self):
+    def test_pushes_stay_complete_during_gc_and_garbage_is_removed(self):
         server = self.server(config=CONFIG)
         budget = Budget(PUSHES)
         clients = [Client(server, number, budget) for number in range(CLIENTS)]
@@ -173,29 +174,26 @@ class Collection(ht.TestCase):
                 if client.problem:
                     raise client.problem
         ended = time.monotonic()
-        most = len(files_of(server))
-        reached = set()
+        files_after_pushes = len(files_of(server))
+        referenced = set()
         for client in clients:
             for (repository, tag), wanted in client.tags.items():
-                got = check_whole(self, server, repository, tag, set())
-                self.assertEqual(got, wanted, f'{repository}:{tag} shows another image than was pushed last')
-                reached |= wanted
-        # Whatever the clients pushed last is young: from here the bound of P7 runs for all of it.
-        left = set()
+                got = check_complete(self, server, repository, tag, set())
+                self.assertEqual(got, wanted, f'{repository}:{tag} is not the image that was pushed last')
+                referenced |= wanted
+        # The time limit for removal (P7) counts from the last push.
+        garbage = set()
         while time.monotonic() - ended < BYTES:
-            left = files_of(server) - reached
-            if not left:
+            garbage = files_of(server) - referenced
+            if not garbage:
                 break
             threading.Event().wait(0.5)
-        self.assertEqual(left, set(), f'{len(left)} files are there {BYTES} s after nothing needed them any more')
-        gone = time.monotonic() - ended
-        self.assertEqual(files_of(server), reached)
+        self.assertEqual(garbage, set(), f'{len(garbage)} unreferenced files remain after {BYTES} s')
+        cleanup_seconds = time.monotonic() - ended
+        self.assertEqual(files_of(server), referenced)
         for client in clients:
             for repository, tag in client.tags:
-                check_whole(self, server, repository, tag, set())
-        print(f'{sum(c.pushed for c in clients)} pushes in {ended - began:.1f} s, {most} files then, {len(reached)} that are '
-              f'reached; the others were gone after {gone:.1f} s (bound {BYTES:.0f})', file=sys.stderr)
-
-
-if __name__ == '__main__':
-    ht.main()
+                check_complete(self, server, repository, tag, set())
+        print(f'{sum(c.pushed for c in clients)} pushes in {ended - began:.1f} s left {files_after_pushes} files, '
+              f'{len(referenced)} of them referenced; the rest were removed after {cleanup_seconds:.1f} s '
+              f'(limit {BYTES:.0f} s)', file=sys.stderr)

@@ -1,23 +1,19 @@
-#!/usr/bin/env python3
-"""Docker where everybody may read and named users may push: it logs in, or reads without a login, by a token."""
+"""Tests Docker's token authentication on a registry that allows anonymous pulls and requires a login to push."""
 import base64
 import json
 import os
-import pathlib
 import re
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
+import hansa_testing as ht
 
 USER, PASSWORD = 'ci', 'push me'
 DOCKER = {'User-Agent': 'docker/28.2.2 go/go1.24.3'}
 
 
 class Docker(ht.TestCase):
-    def begin(self, url='http://127.0.0.1:{port}', **options):
+    def start_server(self, url='http://127.0.0.1:{port}', **options):
         every = {'users': [USER], 'actions': ht.ALL_ACTIONS}
         rights = {'repositories': {'**': {'anonymousPolicy': ['read'], 'policies': [every]},
                                    'private/**': {'policies': [every]}}}
@@ -32,7 +28,7 @@ class Docker(ht.TestCase):
 
 
 class Library(Docker):
-    """The requests of docker's registry library, one by one."""
+    """Replays the requests of Docker's registry library one by one."""
 
     def ping(self, server, headers=None):
         answer = server.request('GET', '/v2/', None, {**DOCKER, **(headers or {})})
@@ -40,19 +36,19 @@ class Library(Docker):
         return answer.headers['WWW-Authenticate']
 
     def fetch(self, server, challenge, user=None):
-        """The Authorization field with the token for this user."""
+        """Fetches a token for the user and returns request headers that carry it."""
         here = f'127.0.0.1:{server.port}'
         realm, service = re.fullmatch('Bearer realm="(.*)",service="(.*)"', challenge).groups()
         self.assertEqual((realm, service), (f'http://{here}/v2/_hansa/token', here))
         query = '?account=ci&client_id=docker&offline_token=true&scope=repository%3Ateam%2Fapp%3Apull&service=' + service
         answer = server.request('GET', realm.removeprefix(f'http://{here}') + query, None, DOCKER, user)
         self.assertEqual(answer.status, 200, answer.body)
-        said = json.loads(answer.body)
-        self.assertGreaterEqual(said['expires_in'], 60)
-        return {**DOCKER, 'Authorization': 'Bearer ' + said['token']}
+        grant = json.loads(answer.body)
+        self.assertGreaterEqual(grant['expires_in'], 60)
+        return {**DOCKER, 'Authorization': 'Bearer ' + grant['token']}
 
-    def test_a_token_has_the_rights_of_who_fetched_it(self):
-        server = self.begin()
+    def test_token_has_the_permissions_of_its_user(self):
+        server = self.start_server()
         challenge = self.ping(server)
         anonymous, ci = self.fetch(server, challenge), self.fetch(server, challenge, USER)
         status = lambda method, path, fields: server.request(method, path, None, fields).status  # noqa: E731
@@ -62,22 +58,22 @@ class Library(Docker):
             self.assertEqual(status('GET', '/v2/private/app/manifests/v1', fields), private)
             self.assertEqual(status('POST', '/v2/team/app/blobs/uploads/', fields), push)
         refused = server.request('POST', '/v2/team/app/blobs/uploads/', None, anonymous)
-        self.assertEqual(refused.headers['WWW-Authenticate'], challenge, 'the token is good, the right is missing')
+        self.assertEqual(refused.headers['WWW-Authenticate'], challenge, 'a valid token was reported as invalid')
         self.assertEqual(server.request('GET', '/v2/_hansa/token', None, DOCKER, f'{USER}:wrong').status, 401)
-        # It outlives the process, as uploads do, and not the password.
+        # The token survives a restart, as uploads do, but not a password change.
         server.stop()
         server.start()
         self.assertEqual(status('POST', '/v2/team/app/blobs/uploads/', ci), 202)
-        ht.htpasswd(server.folder / 'htpasswd', {USER: 'another'})
-        ht.wait_for(lambda: status('GET', '/v2/', ci) == 401, 20, 'the token ends with the password')
+        ht.htpasswd(server.directory / 'htpasswd', {USER: 'another'})
+        ht.wait_for(lambda: status('GET', '/v2/', ci) == 401, 20, 'the password change invalidates the token')
         answer = server.request('GET', '/v2/', None, ci)
         self.assertEqual(answer.headers['WWW-Authenticate'], challenge + ',error="invalid_token"')
         token = ci['Authorization'].removeprefix('Bearer ')
         self.assertNotIn(token, server.log())
         self.assertNotIn(base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode(), base64.b64decode(token).decode('latin-1'))
 
-    def test_without_an_address_and_for_others_nothing_changes(self):
-        server = self.begin(url=None)
+    def test_basic_authentication_is_used_without_an_external_url(self):
+        server = self.start_server(url=None)
         self.assertIn('http.externalUrl', server.log())
         self.assertRegex(self.ping(server), '^Basic ')
         self.assertEqual(server.request('GET', '/v2/').status, 200)
@@ -86,15 +82,15 @@ class Library(Docker):
 
 @unittest.skipUnless(shutil.which('docker'), 'docker is not installed')
 class Program(Docker):
-    """The docker program itself; it needs no daemon for this."""
+    """Runs the docker command, which needs no daemon for these operations."""
     tls = False
 
     def setUp(self):
         super().setUp()
-        certificates = ht.Certificates(self.folder / 'certs') if self.tls else None
-        self.target = self.begin(url='http{}://localhost:{{port}}'.format('s' if self.tls else ''), tls=certificates)
-        self.env = dict(os.environ, HOME=str(self.folder), DOCKER_CONFIG=str(self.folder / 'docker'),
-                        DOCKER_HOST=f'unix://{self.folder}/nobody.sock', DOCKER_CLI_EXPERIMENTAL='enabled')
+        certificates = ht.Certificates(self.directory / 'certs') if self.tls else None
+        self.target = self.start_server(url='http{}://localhost:{{port}}'.format('s' if self.tls else ''), tls=certificates)
+        self.env = dict(os.environ, HOME=str(self.directory), DOCKER_CONFIG=str(self.directory / 'docker'),
+                        DOCKER_HOST=f'unix://{self.directory}/absent.sock', DOCKER_CLI_EXPERIMENTAL='enabled')
 
     def docker(self, *words, **options):
         return ht.run('docker', *words, env=self.env, **options)
@@ -102,7 +98,7 @@ class Program(Docker):
     def login(self, password, **options):
         return self.docker('login', '-u', USER, '--password-stdin', self.target.name, stdin=password, **options)
 
-    def test_it_reads_without_a_login_what_everybody_may(self):
+    def test_public_images_are_readable_without_a_login(self):
         inspect = ('manifest', 'inspect', '--insecure')
         image, private = f'{self.target.name}/team/app:v1', f'{self.target.name}/private/app:v1'
         self.assertIn('layers', self.docker(*inspect, image).stdout)
@@ -112,7 +108,7 @@ class Program(Docker):
         for name in (image, private):
             self.assertIn('layers', self.docker(*inspect, name).stdout)
 
-    def test_it_pushes_with_a_login_only(self):
+    def test_push_requires_a_login(self):
         image = f'{self.target.name}/team/app'
         self.docker('manifest', 'create', '--insecure', f'{image}:list', f'{image}:v1')
         push = ('manifest', 'push', '--insecure', f'{image}:list')
@@ -124,8 +120,4 @@ class Program(Docker):
 
 class ProgramOverTls(Program):
     tls = True
-    test_it_pushes_with_a_login_only = None  # to localhost docker sends manifests without TLS
-
-
-if __name__ == '__main__':
-    ht.main()
+    test_push_requires_a_login = None  # docker pushes manifests to localhost without TLS

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""`hansa import`, and roots that already hold layouts: what zot or a client left on the disk is served, not copied."""
+"""Tests `hansa import`, and starting on a directory that holds OCI layouts. Blobs are hard-linked, not copied."""
 import fcntl
 import hashlib
 import json
@@ -8,14 +7,13 @@ import pathlib
 import shutil
 import socket
 import subprocess
-import sys
 import unittest
 import unittest.mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
+import hansa_testing as ht
 
 REF = 'org.opencontainers.image.ref.name'
+ACCOUNT = 'nobody'  # Stored name.
 
 
 def blob_path(layout, digest):
@@ -41,10 +39,10 @@ def add_row(layout, media_type, body, tag=None):
     return row
 
 
-def snapshot(folder):
-    """Every file below with its content."""
-    return {str(p.relative_to(folder)): hashlib.sha256(p.read_bytes()).hexdigest()
-            for p in sorted(folder.rglob('*')) if p.is_file()}
+def snapshot(directory):
+    """Returns the hash of every file under `directory`, keyed by relative path."""
+    return {str(p.relative_to(directory)): hashlib.sha256(p.read_bytes()).hexdigest()
+            for p in sorted(directory.rglob('*')) if p.is_file()}
 
 
 class Import(ht.TestCase):
@@ -53,20 +51,20 @@ class Import(ht.TestCase):
                               timeout=60, env=env, **(run_as or {}))
 
     def another_user(self):
-        """What subprocess takes to run something as "nobody"."""
+        """Returns the subprocess arguments that run a program as the unprivileged system account."""
         if os.geteuid() != 0:
             self.skipTest('only root can run something as another user')
-        self.folder.chmod(0o755)
-        nobody = {'user': 'nobody', 'group': 'nogroup', 'extra_groups': []}
+        self.directory.chmod(0o755)
+        unprivileged = {'user': ACCOUNT, 'group': 'nogroup', 'extra_groups': []}
         try:
-            self.assertEqual(self.hansa('version', run_as=nobody).returncode, 0)
+            self.assertEqual(self.hansa('version', run_as=unprivileged).returncode, 0)
         except PermissionError:
-            self.skipTest('the binary lies where others may not look')
-        return nobody
+            self.skipTest('other users cannot access the binary')
+        return unprivileged
 
-    def refused(self, root, nobody):
-        """A server of this user that does not start on this folder."""
-        server = ht.Server(self.folder / 'server', root=root, ready=False, run_as=nobody)
+    def assert_start_fails(self, root, unprivileged):
+        """Asserts that a server run by this user fails to start on `root`. Returns the server."""
+        server = ht.Server(self.directory / 'server', root=root, ready=False, run_as=unprivileged)
         self.addCleanup(server.stop)
         server.start()
         self.assertEqual(server.process.wait(60), 1, server.log())
@@ -75,7 +73,7 @@ class Import(ht.TestCase):
         return server
 
     def zot_root(self, root):
-        """Two nested repositories with an index, an untagged manifest, a referrer and a shared layer."""
+        """Creates two nested repositories with an index, an untagged manifest, a referrer and a shared layer."""
         self.app = ht.make_layout(root / 'team/app', 'v1', seed=1)
         app = root / 'team/app'
         row = json.loads((app / 'index.json').read_text())['manifests'][0]
@@ -109,8 +107,8 @@ class Import(ht.TestCase):
         self.assertEqual([r['digest'] for r in referrers['manifests']], [self.referrer])
         self.assertEqual(referrers['manifests'][0]['artifactType'], 'application/vnd.test.signature')
 
-    def test_a_root_of_zot_is_taken_without_copies_and_left_as_it_was(self):
-        source, root = self.folder / 'zot', self.folder / 'root'
+    def test_zot_directory_is_imported_by_hard_links_and_left_unchanged(self):
+        source, root = self.directory / 'zot', self.directory / 'root'
         self.zot_root(source)
         before = snapshot(source)
         done = self.hansa('import', source, '--root', root)
@@ -118,9 +116,9 @@ class Import(ht.TestCase):
         self.assertIn('2 repositories', done.stdout)
         self.assertEqual(snapshot(source), before)
         layer = max((source / 'team/app/blobs/sha256').iterdir(), key=lambda p: p.stat().st_size)
-        taken = next(p for p in (root / 'blobs').rglob(layer.name))
-        self.assertEqual(taken.stat().st_ino in {layer.stat().st_ino,
-                                                (source / 'team/app/copy/blobs/sha256' / layer.name).stat().st_ino}, True)
+        linked = next(p for p in (root / 'blobs').rglob(layer.name))
+        self.assertEqual(linked.stat().st_ino in {layer.stat().st_ino,
+                                                  (source / 'team/app/copy/blobs/sha256' / layer.name).stat().st_ino}, True)
         server = self.server(root=root)
         self.check_app(server, 'team/app')
         self.check_app(server, 'team/app/copy')
@@ -128,7 +126,7 @@ class Import(ht.TestCase):
         self.assertEqual(catalog['repositories'], ['team/app', 'team/app/copy'])
 
     def test_importing_twice_changes_nothing(self):
-        source, root = self.folder / 'zot', self.folder / 'root'
+        source, root = self.directory / 'zot', self.directory / 'root'
         self.zot_root(source)
         self.assertEqual(self.hansa('import', source, '--root', root).returncode, 0)
         again = self.hansa('import', source, '--root', root)
@@ -136,22 +134,22 @@ class Import(ht.TestCase):
         self.assertIn(' 0 blobs', again.stdout)
         self.assertEqual(list((root / 'staging').iterdir()), [])
 
-    def test_tags_that_were_moved_here_stay_unless_told_otherwise(self):
-        source, root = self.folder / 'zot', self.folder / 'root'
+    def test_existing_tags_are_kept_unless_overwrite_is_given(self):
+        source, root = self.directory / 'zot', self.directory / 'root'
         ht.make_layout(source / 'app', 'latest', seed=1)
         self.assertEqual(self.hansa('import', source, '--root', root).returncode, 0)
-        with ht.Server(self.folder / 'server', root=root) as server:
+        with ht.Server(self.directory / 'server', root=root) as server:
             newer = server.push_image('app', 'latest', seed=2)
         again = self.hansa('import', source, '--root', root)
-        self.assertIn('app:latest stays as it is', again.stderr)
-        with ht.Server(self.folder / 'server', root=root) as server:
+        self.assertIn('app:latest already exists and was not changed', again.stderr)
+        with ht.Server(self.directory / 'server', root=root) as server:
             self.assertEqual(ht.sha256(server.request('GET', '/v2/app/manifests/latest').body), newer)
         self.assertEqual(self.hansa('import', source, '--root', root, '--overwrite').returncode, 0)
-        with ht.Server(self.folder / 'server', root=root) as server:
+        with ht.Server(self.directory / 'server', root=root) as server:
             self.assertNotEqual(ht.sha256(server.request('GET', '/v2/app/manifests/latest').body), newer)
 
-    def test_what_was_pushed_to_zot_after_the_takeover_is_named_and_can_be_taken_in(self):
-        root = self.folder / 'zot'
+    def test_images_pushed_to_zot_after_the_import_are_reported_and_can_be_imported(self):
+        root = self.directory / 'zot'
         for name in ('app', 'other'):
             ht.make_layout(root / name, 'v1', seed=1)
         server = self.server(root=root)
@@ -159,69 +157,69 @@ class Import(ht.TestCase):
         server.stop()
         body = {'schemaVersion': 2, 'mediaType': ht.OCI_INDEX, 'manifests': []}
         add_row(root / 'app', ht.OCI_INDEX, body, 'v2')
-        taken = (root / 'imported').stat().st_mtime
-        os.utime(root / 'app/index.json', (taken + 1, taken + 1))
+        imported_at = (root / 'imported').stat().st_mtime
+        os.utime(root / 'app/index.json', (imported_at + 1, imported_at + 1))
         server.start()
         server.stop()
-        self.assertIn('missing here', server.log())
-        left = self.hansa('import', '--remove-originals', server.config_file)
-        self.assertIn(f'{root}/app/index.json: written after it was taken in', left.stdout)
+        self.assertIn('its new images are missing', server.log())
+        removal = self.hansa('import', '--remove-originals', server.config_file)
+        self.assertIn(f'{root}/app/index.json: modified after the import', removal.stdout)
         self.assertTrue((root / 'app/index.json').exists())
         done = self.hansa('import', root, server.config_file)
         self.assertEqual(done.returncode, 0, done.stderr)
         server.start()
         self.assertEqual(json.loads(server.request('GET', '/v2/app/tags/list').body)['tags'], ['v1', 'v2'])
-        self.assertEqual(server.request('GET', '/v2/other/manifests/v1').status, 404, 'it was deleted here')
+        self.assertEqual(server.request('GET', 'a deleted image was imported again').status, 404, 'it was deleted here')
 
-    def test_a_folder_that_was_taken_over_in_place_can_be_taken_in_elsewhere_too(self):
-        source, root = self.folder / 'zot', self.folder / 'root'
+    def test_directory_imported_in_place_can_also_be_imported_elsewhere(self):
+        source, root = self.directory / 'zot', self.directory / 'root'
         ht.make_layout(source / 'app', 'v1', seed=1)
         server = self.server(root=source)
         server.stop()
         again = self.hansa('import', source, server.config_file)
         self.assertEqual(again.returncode, 0, again.stderr)
-        self.assertIn('taken in before', again.stdout)
+        self.assertIn('imported earlier', again.stdout)
         done = self.hansa('import', source, '--root', root)
         self.assertIn('1 repositories', done.stdout)
 
-    def test_an_old_layout_beside_the_images_of_a_registry_moves_no_tag(self):
-        root = self.folder / 'root'
+    def test_old_layout_in_the_data_directory_does_not_move_tags(self):
+        root = self.directory / 'root'
         server = self.server(root=root)
         newer = server.push_image('app', 'latest', seed=2)
         server.stop()
         ht.make_layout(root / 'app', 'latest', seed=1)
-        (root / '.importing').touch()  # the first try to take it in met a full disk
+        (root / '.importing').touch()  # as if the first import had failed on a full disk
         server.start()
         self.assertEqual(ht.sha256(server.request('GET', '/v2/app/manifests/latest').body), newer)
 
-    def test_a_folder_that_zot_still_uses_is_left_alone(self):
-        root = self.folder / 'zot'
+    def test_directory_in_use_by_zot_is_not_imported(self):
+        root = self.directory / 'zot'
         ht.make_layout(root / 'app', 'v1', seed=1)
-        server = self.server(root=self.folder / 'other')
+        server = self.server(root=self.directory / 'other')
         server.stop()
         with open(root / 'cache.db', 'w') as database:
             fcntl.flock(database, fcntl.LOCK_EX)  # as zot's database does while it runs
-            beside = self.hansa('import', root, server.config_file)
-            self.assertEqual(beside.returncode, 1)
-            self.assertIn('another registry is running', beside.stderr)
+            concurrent = self.hansa('import', root, server.config_file)
+            self.assertEqual(concurrent.returncode, 1)
+            self.assertIn('another registry is running', concurrent.stderr)
             with self.assertRaisesRegex(AssertionError, 'another registry is running'):
                 self.server('beside', root=root)
         self.server('alone', root=root)
 
-    def test_repositories_behind_a_link_stop_the_start(self):
-        root = self.folder / 'zot'
+    def test_repositories_behind_a_symlink_fail_the_start(self):
+        root = self.directory / 'zot'
         ht.make_layout(root / 'app', 'v1', seed=1)
-        ht.make_layout(self.folder / 'large/app', 'v1', seed=2)
-        (root / 'big').symlink_to(self.folder / 'large')
+        ht.make_layout(self.directory / 'large/app', 'v1', seed=2)
+        (root / 'big').symlink_to(self.directory / 'large')
         with self.assertRaisesRegex(AssertionError, 'big: a symbolic link'):
             self.server(root=root)
         (root / 'big').unlink()
-        (root / 'alias').symlink_to(root / 'app')  # its images are taken in where they lie
-        (root / 'Backup_OLD').symlink_to(self.folder / 'large')  # no repository has such a name
-        self.server('mended', root=root)
+        (root / 'alias').symlink_to(root / 'app')  # its images are imported under their real path
+        (root / 'Backup_OLD').symlink_to(self.directory / 'large')  # not a valid repository name
+        self.server('fixed', root=root)
 
-    def test_copies_are_made_when_asked_for(self):
-        source, root = self.folder / 'layout', self.folder / 'root'
+    def test_copy_option_copies_blobs(self):
+        source, root = self.directory / 'layout', self.directory / 'root'
         self.app = ht.make_layout(source, 'v1')
         done = self.hansa('import', source, '--root', root, '--copy', '--name', 'single')
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -230,21 +228,21 @@ class Import(ht.TestCase):
         server = self.server(root=root)
         self.assertEqual(server.request('GET', '/v2/single/manifests/v1').headers['Docker-Content-Digest'], self.app)
 
-    def test_another_file_system_is_named_with_the_way_out(self):
+    def test_import_across_file_systems_suggests_the_copy_option(self):
         other = pathlib.Path('/dev/shm')
-        if not other.is_dir() or other.stat().st_dev == self.folder.stat().st_dev:
+        if not other.is_dir() or other.stat().st_dev == self.directory.stat().st_dev:
             self.skipTest('there is no other file system here')
         source = other / f'hansa-test-{os.getpid()}'
         self.addCleanup(shutil.rmtree, source, ignore_errors=True)
         ht.make_layout(source / 'app', 'v1')
-        done = self.hansa('import', source, '--root', self.folder / 'root')
+        done = self.hansa('import', source, '--root', self.directory / 'root')
         self.assertEqual(done.returncode, 1)
         self.assertIn('--copy', done.stderr)
-        copied = self.hansa('import', source, '--root', self.folder / 'root', '--copy')
+        copied = self.hansa('import', source, '--root', self.directory / 'root', '--copy')
         self.assertEqual(copied.returncode, 0, copied.stderr)
 
-    def test_rotten_bytes_are_not_believed_and_the_rest_is_taken(self):
-        source, root = self.folder / 'zot', self.folder / 'root'
+    def test_corrupt_image_is_skipped_and_the_rest_is_imported(self):
+        source, root = self.directory / 'zot', self.directory / 'root'
         good = ht.make_layout(source / 'good', 'v1', seed=1)
         bad = ht.make_layout(source / 'bad', 'v1', seed=2)
         layer = max((source / 'bad/blobs/sha256').iterdir(), key=lambda p: p.stat().st_size)
@@ -260,29 +258,29 @@ class Import(ht.TestCase):
         self.assertEqual(server.request('GET', f'/v2/bad/manifests/{bad}').status, 404)
         self.assertEqual(list((root / 'staging').iterdir()), [])
 
-    def test_broken_layouts_are_named(self):
-        source = self.folder / 'zot'
+    def test_invalid_layouts_are_reported(self):
+        source = self.directory / 'zot'
         for name, text in {'one': '{', 'two': '[]', 'three': '{"manifests":[{"digest":"sha256:12"}]}',
                            'four': '{"manifests":[5]}'}.items():
             (source / name).mkdir(parents=True)
             (source / name / 'oci-layout').write_text('{"imageLayoutVersion":"1.0.0"}')
             (source / name / 'index.json').write_text(text)
         ht.make_layout(source / 'Upper', 'v1')
-        done = self.hansa('import', source, '--root', self.folder / 'root')
+        done = self.hansa('import', source, '--root', self.directory / 'root')
         self.assertEqual(done.returncode, 1)
         for name in ('one', 'two', 'three', 'four', 'Upper'):
             self.assertIn(str(source / name), done.stderr)
 
-    def test_a_fresh_repository_of_zot_without_manifests_is_fine(self):
-        source = self.folder / 'zot/empty'
+    def test_empty_zot_repository_is_accepted(self):
+        source = self.directory / 'zot/empty'
         source.mkdir(parents=True)
         (source / 'oci-layout').write_text('{"imageLayoutVersion":"1.0.0"}')
         (source / 'index.json').write_text('{"schemaVersion":2,"manifests":null}')
-        done = self.hansa('import', self.folder / 'zot', '--root', self.folder / 'root')
+        done = self.hansa('import', self.directory / 'zot', '--root', self.directory / 'root')
         self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_retention_by_count_keeps_the_tags_that_were_pushed_last(self):
-        root = self.folder / 'root'
+        root = self.directory / 'root'
         layout = root / 'team/app'
         ht.make_layout(layout, 'v0', seed=0)
         body = json.loads((blob_path(layout, json.loads((layout / 'index.json').read_text())['manifests'][0]['digest'])).read_text())
@@ -297,22 +295,22 @@ class Import(ht.TestCase):
         ht.wait_for(lambda: len(tags()) == 2, 60, 'retention keeps two tags')
         self.assertEqual(tags(), ['v8', 'v9'])
 
-    def test_nothing_to_import_is_said(self):
-        (self.folder / 'nothing').mkdir()
-        for source in (self.folder / 'nothing', self.folder / 'absent'):
-            done = self.hansa('import', source, '--root', self.folder / 'root')
+    def test_empty_or_missing_source_is_an_error(self):
+        (self.directory / 'nothing').mkdir()
+        for source in (self.directory / 'nothing', self.directory / 'absent'):
+            done = self.hansa('import', source, '--root', self.directory / 'root')
             self.assertEqual(done.returncode, 1)
             self.assertIn(str(source), done.stderr)
 
-    def test_a_running_server_is_in_the_way_and_named(self):
+    def test_import_fails_while_the_server_is_running(self):
         server = self.server()
-        ht.make_layout(self.folder / 'layout', 'v1')
-        done = self.hansa('import', self.folder / 'layout', server.config_file)
+        ht.make_layout(self.directory / 'layout', 'v1')
+        done = self.hansa('import', self.directory / 'layout', server.config_file)
         self.assertEqual(done.returncode, 1)
         self.assertIn('stop the server', done.stderr)
 
-    def test_a_server_started_on_a_root_of_zot_serves_it_and_deletes_stay_deleted(self):
-        root = self.folder / 'zot'
+    def test_server_started_on_a_zot_directory_serves_it_and_deletes_persist(self):
+        root = self.directory / 'zot'
         self.zot_root(root)
         before = snapshot(root)
         server = self.server(root=root)
@@ -324,52 +322,52 @@ class Import(ht.TestCase):
         tags = json.loads(server.request('GET', '/v2/team/app/tags/list').body)['tags']
         self.assertEqual(tags, ['multi', 'v1'])
 
-    def test_folders_that_its_user_may_not_read_stop_the_start(self):
-        """The registry was empty, and what lay there was said to be taken in."""
-        nobody, root = self.another_user(), self.folder / 'zot'
+    def test_unreadable_directories_fail_the_start(self):
+        """Regression test: the server started with an empty registry and recorded the import as complete."""
+        unprivileged, root = self.another_user(), self.directory / 'zot'
         self.zot_root(root)
         (root / 'team').chmod(0o700)
-        shutil.chown(root, 'nobody', 'nogroup')
-        server = self.refused(root, nobody)
-        for words in (str(root / 'team'), f'chown -R nobody {root}'):
+        shutil.chown(root, ACCOUNT, 'nogroup')
+        server = self.assert_start_fails(root, unprivileged)
+        for words in (str(root / 'team'), f'chown -R {ACCOUNT} {root}'):
             self.assertIn(words, server.log())
-        ht.run('chown', '-R', 'nobody:nogroup', root)
+        ht.run('chown', '-R', f'{ACCOUNT}:nogroup', root)
         (root / 'lost+found').mkdir(mode=0o700)
         server.start()
         self.check_app(server, 'team/app')
 
-    def test_files_that_its_user_may_not_link_stop_the_start_until_they_are_copied(self):
-        nobody, root = self.another_user(), self.folder / 'zot'
+    def test_files_that_cannot_be_linked_fail_the_start_until_they_are_copied(self):
+        unprivileged, root = self.another_user(), self.directory / 'zot'
         self.zot_root(root)
-        shutil.chown(root, 'nobody', 'nogroup')
-        server = self.refused(root, nobody)
+        shutil.chown(root, ACCOUNT, 'nogroup')
+        server = self.assert_start_fails(root, unprivileged)
         self.assertIn(f'hansa import --copy {root}', server.log())
-        copied = self.hansa('import', '--copy', root, server.config_file, run_as=nobody)
+        copied = self.hansa('import', '--copy', root, server.config_file, run_as=unprivileged)
         self.assertEqual(copied.returncode, 0, copied.stderr)
         self.assertIn('may be removed', (root / 'imported').read_text())
         server.start()
         self.check_app(server, 'team/app')
 
-    def test_a_folder_of_which_half_is_taken_in_is_not_served(self):
-        """The other half would be taken in later, over what clients pushed and deleted since."""
-        nobody, root = self.another_user(), self.folder / 'zot'
+    def test_partly_imported_directory_is_not_served(self):
+        """Importing the rest later would override what clients had pushed and deleted in the meantime."""
+        unprivileged, root = self.another_user(), self.directory / 'zot'
         ht.make_layout(root / 'team/app', 'v1', seed=1)
         ht.make_layout(root / 'team/other', 'v1', seed=2)
-        shutil.chown(root, 'nobody', 'nogroup')
-        server = self.refused(root, nobody)
+        shutil.chown(root, ACCOUNT, 'nogroup')
+        server = self.assert_start_fails(root, unprivileged)
         blob = max((root / 'team/other/blobs/sha256').iterdir(), key=lambda p: p.stat().st_size)
         blob.chmod(0o600)
-        copied = self.hansa('import', '--copy', root, server.config_file, run_as=nobody)
+        copied = self.hansa('import', '--copy', root, server.config_file, run_as=unprivileged)
         self.assertIn('1 manifests', copied.stdout, copied.stderr)
-        self.refused(root, nobody)
+        self.assert_start_fails(root, unprivileged)
         blob.chmod(0o644)
-        self.assertEqual(self.hansa('import', '--copy', root, server.config_file, run_as=nobody).returncode, 0)
+        self.assertEqual(self.hansa('import', '--copy', root, server.config_file, run_as=unprivileged).returncode, 0)
         server.start()
         self.assertEqual(server.request('GET', '/v2/team/other/manifests/v1').status, 200)
 
-    def test_a_layer_that_need_not_be_here_comes_along_where_it_is(self):
-        """Without the internet nobody gets the layers of Windows from elsewhere."""
-        source, kind = self.folder / 'zot', 'application/vnd.oci.image.layer.nondistributable.v1.tar+gzip'
+    def test_foreign_layer_is_imported_if_present(self):
+        """Clients without internet access cannot fetch Windows base layers from anywhere else."""
+        source, kind = self.directory / 'zot', 'application/vnd.oci.image.layer.nondistributable.v1.tar+gzip'
         ht.make_layout(source / 'win', 'v1', seed=1)
         rows = []
         for data in (b'is here', b'is elsewhere'):
@@ -379,14 +377,14 @@ class Import(ht.TestCase):
         store(source / 'win', b'{}')
         add_row(source / 'win', ht.OCI_MANIFEST, {'schemaVersion': 2, 'mediaType': ht.OCI_MANIFEST, 'config': config,
                                                   'layers': rows}, 'foreign')
-        done = self.hansa('import', source, '--root', self.folder / 'root')
+        done = self.hansa('import', source, '--root', self.directory / 'root')
         self.assertEqual(done.returncode, 0, done.stderr)
-        server = self.server(root=self.folder / 'root')
+        server = self.server(root=self.directory / 'root')
         self.assertEqual(server.request('GET', '/v2/win/manifests/foreign').status, 200)
         self.assertEqual(server.request('GET', f'/v2/win/blobs/{here}').body, b'is here')
 
-    def test_what_was_not_taken_is_noted_beside_the_originals(self):
-        root = self.folder / 'zot'
+    def test_skipped_files_are_listed_in_the_import_marker(self):
+        root = self.directory / 'zot'
         ht.make_layout(root / 'good', 'v1', seed=1)
         ht.make_layout(root / 'bad', 'v1', seed=2)
         layer = max((root / 'bad/blobs/sha256').iterdir(), key=lambda p: p.stat().st_size)
@@ -397,26 +395,26 @@ class Import(ht.TestCase):
         self.assertIn(str(layer), noted)
         self.assertNotIn('may be removed', noted)
 
-    def test_a_repository_that_is_named_as_a_folder_of_hansa_is_refused_in_place_and_taken_elsewhere(self):
+    def test_repository_with_a_reserved_name_can_only_be_imported_elsewhere(self):
         for name in ('staging', 'blobs', 'imported'):
-            source = self.folder / name / 'zot'
+            source = self.directory / name / 'zot'
             ht.make_layout(source / 'app', 'v1', seed=1)
             image = ht.make_layout(source / name, 'v1', seed=2)
             before = snapshot(source)
-            server = ht.Server(self.folder / name / 'server', root=source, ready=False)
+            server = ht.Server(self.directory / name / 'server', root=source, ready=False)
             self.addCleanup(server.stop)
             server.start()
             self.assertEqual(server.process.wait(60), 1, server.log())
             self.assertIn(str(source / name), server.log())
             self.assertEqual(snapshot(source), before)
-            done = self.hansa('import', source, '--root', self.folder / name / 'root')
+            done = self.hansa('import', source, '--root', self.directory / name / 'root')
             self.assertEqual(done.returncode, 0, done.stderr)
-            other = self.server(f'{name}/other', root=self.folder / name / 'root')
+            other = self.server(f'{name}/other', root=self.directory / name / 'root')
             answer = other.request('GET', f'/v2/{name}/manifests/v1')
             self.assertEqual(answer.headers['Docker-Content-Digest'], image)
 
-    def test_repositories_below_the_folders_of_hansa_are_taken_in_place(self):
-        root = self.folder / 'zot'
+    def test_repositories_below_reserved_directories_are_imported_in_place(self):
+        root = self.directory / 'zot'
         images = {name: ht.make_layout(root / name, 'v1', seed=seed)
                   for seed, name in enumerate(('blobs/web', 'staging/web', 'trash/web'))}
         before = snapshot(root)
@@ -428,30 +426,30 @@ class Import(ht.TestCase):
             self.assertEqual(answer.headers['Docker-Content-Digest'], image, name)
         self.assertEqual({k: v for k, v in snapshot(root).items() if k in before}, before)
 
-    def test_commands_of_root_leave_the_folder_of_another_user_alone(self):
-        """One scrub by root, and the server could not read disk.json any more."""
-        nobody, root = self.another_user(), self.folder / 'root'
+    def test_commands_run_as_root_refuse_another_users_data_directory(self):
+        """Regression test: after a scrub run as root, the server could no longer read disk.json."""
+        unprivileged, root = self.another_user(), self.directory / 'root'
         root.mkdir()
-        shutil.chown(root, 'nobody', 'nogroup')
-        server = self.server(root=root, run_as=nobody)
+        shutil.chown(root, ACCOUNT, 'nogroup')
+        server = self.server(root=root, run_as=unprivileged)
         server.push_image('team/app', 'v1')
         server.stop()
-        ht.make_layout(self.folder / 'layout', 'v1')
-        for command in (('scrub',), ('import', self.folder / 'layout'), ('cluster', 'recover')):
+        ht.make_layout(self.directory / 'layout', 'v1')
+        for command in (('scrub',), ('import', self.directory / 'layout'), ('cluster', 'recover')):
             done = self.hansa(*command, server.config_file)
             self.assertEqual(done.returncode, 1, done.stdout)
-            self.assertIn('sudo -u nobody', done.stderr)
-        self.assertEqual({path.owner() for path in root.rglob('*')}, {'nobody'})
-        self.assertEqual(self.hansa('scrub', server.config_file, run_as=nobody).returncode, 0)
+            self.assertIn(f'sudo -u {ACCOUNT}', done.stderr)
+        self.assertEqual({path.owner() for path in root.rglob('*')}, {ACCOUNT})
+        self.assertEqual(self.hansa('scrub', server.config_file, run_as=unprivileged).returncode, 0)
         server.start()
         self.assertEqual(server.request('GET', '/v2/team/app/manifests/v1').status, 200)
 
-    def test_a_start_that_takes_images_in_can_be_stopped_and_goes_on_at_the_next(self):
-        """Meanwhile the service manager hears that it goes on."""
-        root = self.folder / 'zot'
+    def test_interrupted_startup_import_resumes_at_the_next_start(self):
+        """During the import, the server asks the service manager to extend its startup timeout."""
+        root = self.directory / 'zot'
         layout = root / 'team/app'
         ht.make_layout(layout, 'small')
-        piece, pieces = bytes(64 << 20), 32  # 2 GiB: a second's work at least
+        piece, pieces = bytes(64 << 20), 32  # 2 GiB takes at least a second to import
         zeros = hashlib.sha256()
         for _ in range(pieces):
             zeros.update(piece)
@@ -461,12 +459,12 @@ class Import(ht.TestCase):
         config = {'mediaType': ht.OCI_CONFIG, 'digest': store(layout, b'{}'), 'size': 2}
         add_row(layout, ht.OCI_MANIFEST, {'schemaVersion': 2, 'mediaType': ht.OCI_MANIFEST, 'config': config,
                                           'layers': [layer]}, 'large')
-        server = ht.Server(self.folder / 'server', root=root, ready=False)
+        server = ht.Server(self.directory / 'server', root=root, ready=False)
         self.addCleanup(server.stop)
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-            manager.bind(str(self.folder / 'notify'))
+            manager.bind(str(self.directory / 'notify'))
             manager.settimeout(60)
-            with unittest.mock.patch.dict(os.environ, NOTIFY_SOCKET=str(self.folder / 'notify')):
+            with unittest.mock.patch.dict(os.environ, NOTIFY_SOCKET=str(self.directory / 'notify')):
                 server.start()
             self.assertIn(b'EXTEND_TIMEOUT_USEC', manager.recv(100))
             self.assertEqual(server.stop(), 1, server.log())
@@ -477,9 +475,9 @@ class Import(ht.TestCase):
         for tag in ('small', 'large'):
             self.assertEqual(server.request('GET', f'/v2/team/app/manifests/{tag}').status, 200)
 
-    def test_originals_that_were_taken_in_are_removed_when_asked_for(self):
-        """As second names of the same bytes they would keep the space of what is deleted."""
-        root = self.folder / 'zot'
+    def test_remove_originals_deletes_only_imported_files(self):
+        """The originals are hard links, so they would keep deleted blobs from freeing space."""
+        root = self.directory / 'zot'
         self.zot_root(root)
         ht.make_layout(root / 'damaged', 'v1', seed=2)
         max((root / 'damaged/blobs/sha256').iterdir(), key=lambda p: p.stat().st_size).write_bytes(b'something else')
@@ -494,7 +492,7 @@ class Import(ht.TestCase):
         server.stop()
         done = self.hansa(*command)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn(f'left: {stray.parents[1]}', done.stdout)
+        self.assertIn(f'kept: {stray.parents[1]}', done.stdout)
         self.assertEqual([p for p in (root / 'team').rglob('blobs/*/*')], [stray])
         self.assertFalse((root / 'team/app/index.json').exists())
         self.assertEqual(snapshot(root / 'damaged'), damaged)
@@ -502,7 +500,3 @@ class Import(ht.TestCase):
         server.start()
         self.check_app(server, 'team/app')
         self.check_app(server, 'team/app/copy')
-
-
-if __name__ == '__main__':
-    ht.main()

@@ -1,37 +1,35 @@
-#!/usr/bin/env python3
-"""The mistakes a new user makes: each message says what is wrong, where, and what to do."""
+"""Tests common mistakes of new users. Each error message must state what is wrong, where, and what to do."""
 import json
 import os
-import pathlib
 import signal
 import subprocess
-import sys
-import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
+import pytest
 
-
-NOBODY = 'hansa://127.0.0.1:1/#1.9999999999.' + 'a' * 64 + '.' + 'b' * 64  # a join URL
+import hansa_testing as ht
 
 
+UNREACHABLE_CLUSTER = 'hansa://127.0.0.1:1/#1.9999999999.' + 'a' * 64 + '.' + 'b' * 64  # a join URL
+
+
+@pytest.mark.fast
 class Mistakes(ht.TestCase):
     def hansa(self, *arguments, timeout=30):
         return subprocess.run([str(ht.BINARY), *[str(a) for a in arguments]], capture_output=True, text=True,
                               timeout=timeout)
 
     def config(self, text, name='config.json'):
-        path = self.folder / name
+        path = self.directory / name
         path.write_text(text if isinstance(text, str) else json.dumps(text))
         return path
 
     def base(self, **changes):
-        config = {'distSpecVersion': '1.1.1', 'storage': {'rootDirectory': str(self.folder / 'root')},
+        config = {'distSpecVersion': '1.1.1', 'storage': {'rootDirectory': str(self.directory / 'root')},
                   'http': {'address': '127.0.0.1', 'port': str(ht.free_port())}}
         ht.merge(config, changes)
         return config
 
-    def refused(self, path, *words, command='verify'):
+    def assert_rejected(self, path, *words, command='verify'):
         done = self.hansa(command, path)
         text = done.stdout + done.stderr
         self.assertNotEqual(done.returncode, 0, text)
@@ -39,37 +37,37 @@ class Mistakes(ht.TestCase):
             self.assertIn(word, text)
         return text
 
-    def test_a_right_configuration_is_accepted(self):
+    def test_valid_configuration_is_accepted(self):
         done = self.hansa('verify', self.config(self.base()))
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
-    def test_an_unknown_key_names_the_file_the_key_and_the_nearest_known_one(self):
+    def test_unknown_key_error_names_the_file_and_suggests_a_key(self):
         path = self.config(self.base(storage={'rootDirectry': '/tmp/x'}))
-        self.refused(path, str(path), 'rootDirectry', 'rootDirectory')
+        self.assert_rejected(path, str(path), 'rootDirectry', 'rootDirectory')
 
     def test_a_missing_file_is_named(self):
-        self.refused(self.folder / 'absent.json', 'absent.json')
+        self.assert_rejected(self.directory / 'absent.json', 'absent.json')
 
-    def test_broken_json_tells_the_place(self):
-        self.refused(self.config('{"http": {"port": 5000,}}'), 'config.json', '1')
+    def test_invalid_json_error_gives_the_position(self):
+        self.assert_rejected(self.config('{"http": {"port": 5000,}}'), 'config.json', '1')
 
     def test_a_wrong_type_names_the_key(self):
-        self.refused(self.config(self.base(storage={'gcDelay': 'soon'})), 'gcDelay', 'soon')
+        self.assert_rejected(self.config(self.base(storage={'gcDelay': 'soon'})), 'gcDelay', 'soon')
 
-    def test_rights_that_are_left_empty_are_refused_and_not_those_of_a_wider_pattern(self):
+    def test_null_policy_is_rejected_instead_of_inheriting_a_wider_pattern(self):
         rights = {'**': {'anonymousPolicy': ['read']}, 'secret/**': None}
-        self.refused(self.config(self.base(http={'accessControl': {'repositories': rights}})), 'secret/**', 'null')
+        self.assert_rejected(self.config(self.base(http={'accessControl': {'repositories': rights}})), 'secret/**', 'null')
 
     def test_a_port_out_of_range_is_refused(self):
-        self.refused(self.config(self.base(http={'port': '70000'})), 'port', '70000')
+        self.assert_rejected(self.config(self.base(http={'port': '70000'})), 'port', '70000')
 
-    def test_a_registry_with_images_does_not_join_a_cluster_which_would_remove_them(self):
+    def test_registry_with_images_refuses_to_join_a_cluster(self):
         server = self.server()
         server.stop()
-        join = ['serve', '--join', NOBODY, server.config_file]
+        join = ['serve', '--join', UNREACHABLE_CLUSTER, server.config_file]
         with subprocess.Popen([str(ht.BINARY), *map(str, join)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               text=True) as empty:
-            self.assertTrue(any('waiting for the cluster to answer' in line for line in empty.stdout))
+            self.assertTrue(any('failed to join the cluster; retrying' in line for line in empty.stdout))
             empty.terminate()
         server.start()
         server.push_image('team/app', 'v1')
@@ -80,45 +78,45 @@ class Mistakes(ht.TestCase):
         server.start()
         self.assertEqual(server.request('GET', '/v2/team/app/manifests/v1').status, 200)
 
-    def test_what_is_not_built_yet_says_so(self):
+    def test_unimplemented_feature_is_reported(self):
         path = self.config(self.base(storage={'storageDriver': {'name': 's3', 'bucket': 'b', 'region': 'r'}}))
-        self.refused(path, 'storageDriver', 'not built yet')
+        self.assert_rejected(path, 'storageDriver', 'not implemented yet')
 
     def test_missing_root_directory_is_an_error(self):
-        self.refused(self.config({'http': {'port': '5000'}, 'storage': {}}), 'rootDirectory')
+        self.assert_rejected(self.config({'http': {'port': '5000'}, 'storage': {}}), 'rootDirectory')
 
     def test_policies_without_any_authentication_are_refused(self):
         policies = {'repositories': {'**': {'policies': [{'users': ['a'], 'actions': ['read']}]}}}
-        self.refused(self.config(self.base(http={'accessControl': policies})), 'accessControl')
+        self.assert_rejected(self.config(self.base(http={'accessControl': policies})), 'accessControl')
 
     def test_a_port_in_use_is_named(self):
         first = self.server('first')
         path = self.config(self.base(http={'port': str(first.port)}))
-        self.refused(path, str(first.port), 'in use', command='serve')
+        self.assert_rejected(path, str(first.port), 'in use', command='serve')
 
     def test_an_unreadable_certificate_is_named(self):
-        path = self.config(self.base(http={'tls': {'cert': str(self.folder / 'no.crt'), 'key': str(self.folder / 'no.key')}}))
-        self.refused(path, 'no.crt', command='serve')
+        path = self.config(self.base(http={'tls': {'cert': str(self.directory / 'no.crt'), 'key': str(self.directory / 'no.key')}}))
+        self.assert_rejected(path, 'no.crt', command='serve')
 
     def test_a_key_of_another_certificate_is_named(self):
-        one, two = ht.Certificates(self.folder / 'one'), ht.Certificates(self.folder / 'two')
+        one, two = ht.Certificates(self.directory / 'one'), ht.Certificates(self.directory / 'two')
         path = self.config(self.base(http={'tls': {'cert': str(one.cert), 'key': str(two.key)}}))
-        self.refused(path, str(two.key), command='serve')
+        self.assert_rejected(path, str(two.key), command='serve')
 
     def test_a_missing_htpasswd_file_is_named(self):
-        path = self.config(self.base(http={'auth': {'htpasswd': {'path': str(self.folder / 'nobody')}}}))
-        self.refused(path, 'nobody', command='serve')
+        path = self.config(self.base(http={'auth': {'htpasswd': {'path': str(self.directory / 'absent-users')}}}))
+        self.assert_rejected(path, 'absent-users', command='serve')
 
     def test_a_second_process_on_the_same_data_is_refused(self):
         first = self.server('first')
         config = self.base()
         config['storage']['rootDirectory'] = str(first.root)
-        self.refused(self.config(config), str(first.root), command='serve')
+        self.assert_rejected(self.config(config), str(first.root), command='serve')
 
-    def test_a_second_process_that_is_to_join_a_cluster_leaves_a_running_registry_alone(self):
+    def test_second_process_with_join_does_not_disturb_a_running_registry(self):
         server = self.server()
         server.push_image('team/app', 'v1')
-        done = self.hansa('serve', '--join', NOBODY, server.config_file)
+        done = self.hansa('serve', '--join', UNREACHABLE_CLUSTER, server.config_file)
         server.push_image('team/app', 'v2')
         server.stop(signal.SIGKILL)
         self.assertNotEqual(done.returncode, 0)
@@ -128,11 +126,11 @@ class Mistakes(ht.TestCase):
             self.assertEqual(server.request('GET', f'/v2/team/app/manifests/{tag}').status, 200)
 
     def test_a_data_directory_that_cannot_be_written_is_named(self):
-        blocker = self.folder / 'file'
-        blocker.write_text('not a folder')
+        blocker = self.directory / 'file'
+        blocker.write_text('not a directory')
         config = self.base()
         config['storage']['rootDirectory'] = str(blocker / 'root')
-        self.refused(self.config(config), str(blocker), command='serve')
+        self.assert_rejected(self.config(config), str(blocker), command='serve')
 
     def test_a_damaged_database_is_named_and_not_overwritten(self):
         first = self.server('first')
@@ -144,7 +142,7 @@ class Mistakes(ht.TestCase):
             data[place] ^= 0xFF
         database.write_bytes(data)
         before = database.read_bytes()
-        self.refused(first.config_file, str(database), command='serve')
+        self.assert_rejected(first.config_file, str(database), command='serve')
         self.assertEqual(database.read_bytes(), before)
 
     def test_wrong_passwords_are_refused_and_right_ones_accepted(self):
@@ -166,9 +164,9 @@ class Mistakes(ht.TestCase):
         schema = json.loads(self.hansa('schema').stdout)
         self.assertIn('rootDirectory', json.dumps(schema))
 
-    def test_without_a_configuration_the_first_line_tells_how_to_push(self):
+    def test_first_line_without_a_configuration_shows_where_to_push(self):
         port_taken = False
-        environment = dict(os.environ, HOME=str(self.folder), XDG_STATE_HOME=str(self.folder / 'state'))
+        environment = dict(os.environ, HOME=str(self.directory), XDG_STATE_HOME=str(self.directory / 'state'))
         process = subprocess.Popen([str(ht.BINARY), 'serve'], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                    text=True, env=environment)
         try:
@@ -176,13 +174,9 @@ class Mistakes(ht.TestCase):
             port_taken = 'in use' in line
             if not port_taken:
                 self.assertIn('127.0.0.1:5000', line)
-                self.assertTrue((self.folder / 'state/hansa').is_dir())
+                self.assertTrue((self.directory / 'state/hansa').is_dir())
         finally:
             process.send_signal(signal.SIGTERM)
             process.communicate(timeout=30)
         if port_taken:
             self.skipTest('port 5000 is taken on this machine')
-
-
-if __name__ == '__main__':
-    ht.main()

@@ -1,6 +1,4 @@
-#!/usr/bin/env python3
-"""What an operator does with a running server: scrape it, renew its certificate, stop it under load, scrub it."""
-import http.client
+"""Tests routine operations on a server: metrics, certificate renewal, shutdown under load, scrub and backup."""
 import json
 import os
 import pathlib
@@ -8,13 +6,10 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 import threading
 import time
-import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
+import hansa_testing as ht
 
 
 class Operations(ht.TestCase):
@@ -24,7 +19,7 @@ class Operations(ht.TestCase):
             self.assertEqual(server.request('GET', path).status, 200, path)
         self.assertEqual(server.request('GET', '/v2/').status, 401)
 
-    def test_a_single_node_says_of_itself_what_a_member_would(self):
+    def test_single_node_reports_its_status_like_a_cluster_member(self):
         server = self.server()
         member, = json.loads(server.request('GET', '/v2/_hansa/cluster').body)['members']
         self.assertTrue(member['alive'] and member['in_layout'])
@@ -32,28 +27,28 @@ class Operations(ht.TestCase):
         shown = ht.run(ht.BINARY, 'cluster', 'status', server.config_file).stdout
         self.assertIn(member['id'], shown)
         self.assertNotIn('NOT reachable', shown)
-        self.assertNotIn('VOTER', shown)
+        self.assertNotIn('ETCD ID', shown)
 
     def threads(self, server):
-        """Their niceness beyond this process's, by name."""
+        """Returns the niceness of the server's threads relative to this process, keyed by thread name."""
         found = {}
         for thread in pathlib.Path(f'/proc/{server.process.pid}/task').iterdir():
             niceness = os.getpriority(os.PRIO_PROCESS, int(thread.name)) - os.nice(0)
             found.setdefault((thread / 'comm').read_text().strip(), []).append(niceness)
         return found
 
-    def test_a_server_that_may_use_one_core_runs_one_loop(self):
+    def test_server_limited_to_one_core_runs_one_event_loop(self):
         cores = os.sched_getaffinity(0)
         self.addCleanup(os.sched_setaffinity, 0, cores)
         os.sched_setaffinity(0, {min(cores)})
         self.assertEqual([name for name in self.threads(self.server()) if name.startswith('loop')], ['loop-0'])
 
-    def test_what_only_pushes_wait_for_gives_way_to_pulls(self):
+    def test_write_threads_have_lower_priority_than_event_loops(self):
         server = self.server()
         lower = min(10, 19 - os.nice(0))
         self.assertIn(lower, self.threads(server)['metadata'])  # the writer
         end = time.monotonic() + 20
-        while max(self.threads(server)['sync']) != lower:  # it answers a moment before its start is over
+        while max(self.threads(server)['sync']) != lower:  # the server responds shortly before its startup is complete
             self.assertLess(time.monotonic(), end, self.threads(server))
             server.push_image('team/app', 'v1')
         self.assertEqual(self.threads(server)['loop-0'], [0])
@@ -72,33 +67,33 @@ class Operations(ht.TestCase):
                 float(line.rsplit(' ', 1)[1])
 
     def presented(self, server):
-        """The serial number of the certificate that a new connection is shown."""
+        """Returns the serial number of the certificate that the server presents to a new connection."""
         context = ssl.create_default_context(cafile=str(server.tls.ca))
         with socket.create_connection(('127.0.0.1', server.port), 10) as raw:
             with context.wrap_socket(raw, server_hostname='localhost') as secured:
                 return 'serial=' + secured.getpeercert()['serialNumber']
 
     def test_a_renewed_certificate_is_used_without_a_restart(self):
-        certificates = ht.Certificates(self.folder / 'certs')
+        certificates = ht.Certificates(self.directory / 'certs')
         server = self.server(tls=certificates)
         old = certificates.serial()
         self.assertEqual(self.presented(server), old)
         open_connection = server.connect()
         open_connection.request('GET', '/v2/')
         self.assertEqual(open_connection.getresponse().read() is not None, True)
-        renewed = ht.Certificates(self.folder / 'certs', 'renewed')
+        renewed = ht.Certificates(self.directory / 'certs', 'renewed')
         os.replace(renewed.key, certificates.key)
         os.replace(renewed.cert, certificates.cert)
         end = time.monotonic() + 20
         while self.presented(server) == old and time.monotonic() < end:
             time.sleep(0.05)
         self.assertNotEqual(self.presented(server), old)
-        # A connection that was open goes on.
+        # An existing connection keeps working.
         open_connection.request('GET', '/v2/')
         self.assertEqual(open_connection.getresponse().status, 200)
 
-    def test_a_broken_new_certificate_leaves_the_old_one_in_force(self):
-        certificates = ht.Certificates(self.folder / 'certs')
+    def test_invalid_new_certificate_keeps_the_old_one(self):
+        certificates = ht.Certificates(self.directory / 'certs')
         server = self.server(tls=certificates)
         serial = certificates.serial()
         certificates.cert.write_text('not a certificate')
@@ -108,8 +103,8 @@ class Operations(ht.TestCase):
             time.sleep(0.05)
         self.assertEqual(self.presented(server), serial)
 
-    def test_drain_lets_requests_under_way_finish(self):
-        """SIGTERM while a slow push and a slow pull run: both complete, then the process ends with 0."""
+    def test_shutdown_lets_active_requests_finish(self):
+        """Sends SIGTERM during a slow push and a slow pull. Both must complete, and the process must exit with 0."""
         server = self.server()
         data = os.urandom(8 * 1024 * 1024)
         digest = server.push_blob('team/app', data)
@@ -141,7 +136,7 @@ class Operations(ht.TestCase):
         server.start()
         self.assertEqual(server.request('GET', f'/v2/team/app/blobs/{ht.sha256(more)}').body, more)
 
-    def test_everything_is_there_after_a_restart(self):
+    def test_images_and_uploads_survive_a_restart(self):
         server = self.server()
         digest = server.push_image('team/app', 'v1')
         upload = server.request('POST', '/v2/team/app/blobs/uploads/')
@@ -175,7 +170,7 @@ class Operations(ht.TestCase):
         data[len(data) // 2] ^= 1
         path.write_bytes(data)
 
-    def test_scrub_asks_the_running_server_and_finds_rot(self):
+    def test_scrub_of_a_running_server_finds_corruption(self):
         server = self.server()
         good = server.push_blob('team/app', os.urandom(100_000))
         bad = server.push_blob('team/app', os.urandom(100_000))
@@ -185,10 +180,10 @@ class Operations(ht.TestCase):
         self.assertIn(bad, done.stdout + done.stderr)
         self.assertNotEqual(done.returncode, 0)
         self.assertEqual(server.request('GET', f'/v2/team/app/blobs/{good}').status, 200)
-        # The rotten blob is never served; a new push of the same digest heals it.
+        # The corrupt blob is never served.
         self.assertGreaterEqual(server.request('GET', f'/v2/team/app/blobs/{bad}').status, 500)
 
-    def test_scrub_without_a_server_scans_itself(self):
+    def test_scrub_works_without_a_running_server(self):
         server = self.server()
         bad = server.push_blob('team/app', os.urandom(100_000))
         server.stop()
@@ -201,7 +196,7 @@ class Operations(ht.TestCase):
         self.assertIn(bad, done.stdout + done.stderr)
         self.assertNotEqual(done.returncode, 0)
 
-    def test_collection_removes_what_nothing_needs_and_nothing_else(self):
+    def test_gc_removes_only_unreferenced_content(self):
         server = self.server(config={'storage': {'gc': True, 'gcDelay': '4s', 'gcInterval': '1s'}})
         kept = server.push_image('team/app', 'kept', seed=1)
         orphan_data = os.urandom(5000)
@@ -210,7 +205,7 @@ class Operations(ht.TestCase):
         self.assertEqual(server.request('DELETE', f'/v2/team/app/manifests/{gone}').status, 202)
         end = time.monotonic() + 60
         path = f'/v2/team/app/blobs/{orphan}'
-        # GET does not renew; HEAD by a caller who may push would.
+        # GET does not renew the blob's grace period. HEAD would, for a client that may push.
         while server.request('GET', path).status == 200 and time.monotonic() < end:
             time.sleep(0.2)
         self.assertEqual(server.request('GET', path).status, 404)
@@ -218,13 +213,13 @@ class Operations(ht.TestCase):
         self.assertEqual(answer.status, 200)
         for layer in json.loads(answer.body)['layers']:
             self.assertEqual(server.request('GET', f'/v2/team/app/blobs/{layer["digest"]}').status, 200)
-        # The bytes go too.
+        # The file is removed too.
         name = orphan.split(':')[1]
         while time.monotonic() < end and list(server.root.rglob(f'*{name}*')):
             time.sleep(0.2)
         self.assertEqual(list(server.root.rglob(f'*{name}*')), [])
 
-    def test_a_backup_made_under_pushes_has_every_image_acknowledged_before_it(self):
+    def test_backup_during_pushes_contains_every_earlier_image(self):
         server = self.server()
         pushed, stopped = [], threading.Event()
 
@@ -241,18 +236,18 @@ class Operations(ht.TestCase):
         while len(pushed) < 30:
             time.sleep(0.01)
         before = list(pushed)
-        made = server.root / 'backup'  # within the data folder: there may be nothing else on its file system
-        done = ht.run(ht.BINARY, 'backup', made, server.config_file)
+        backup = server.root / 'backup'  # inside the data directory, which may be the only directory on its file system
+        done = ht.run(ht.BINARY, 'backup', backup, server.config_file)
         stopped.set()
         for worker in workers:
             worker.join()
         self.assertIn('blobs', done.stdout)
-        again = subprocess.run([str(ht.BINARY), 'backup', str(made), str(server.config_file)], capture_output=True,
+        again = subprocess.run([str(ht.BINARY), 'backup', str(backup), str(server.config_file)], capture_output=True,
                                text=True, timeout=60)
         self.assertEqual(again.returncode, 1)
-        self.assertIn('is there already', again.stderr)
-        elsewhere = self.folder / 'elsewhere'
-        ht.run('cp', '-a', made, elsewhere)
+        self.assertIn('already exists', again.stderr)
+        elsewhere = self.directory / 'elsewhere'
+        ht.run('cp', '-a', backup, elsewhere)
         server.stop()
         restored = self.server('restored', root=elsewhere)
         for tag, digest in before:
@@ -261,7 +256,3 @@ class Operations(ht.TestCase):
             for blob in json.loads(answer.body)['layers'] + [json.loads(answer.body)['config']]:
                 body = restored.request('GET', f'/v2/team/app/blobs/{blob["digest"]}').body
                 self.assertEqual(ht.sha256(body), blob['digest'])
-
-
-if __name__ == '__main__':
-    ht.main()

@@ -1,27 +1,22 @@
-#!/usr/bin/env python3
-"""One configuration for each of zot's examples: `hansa verify` accepts it, or names exactly the keys not built yet.
+"""Checks that `hansa verify` accepts each zot example configuration or names exactly its unimplemented keys.
 
-tests/zot-configs/expected.json lists for every file the keys that are refused; an empty list: accepted.
+tests/zot-configs/expected.json lists the rejected keys of each file. An empty list means that the file is accepted.
 """
 import json
-import pathlib
 import subprocess
-import sys
-import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'lib'))
-import hansa_testing as ht  # noqa: E402
+import hansa_testing as ht
 
 CONFIGS = ht.ROOT / 'tests/zot-configs'
 EXPECTED = json.loads((CONFIGS / 'expected.json').read_text())
 STRAY = 'strayKey'
-# What stands below these keys is up to a driver; and the keys of these maps are anybody's.
+# Values under the FREE keys are not validated. Objects under the MAPS keys have user-defined keys.
 FREE = {'storageDriver', 'cacheDriver', 'sessionDriver', 'headers', 'mgmt'}
 MAPS = {'repositories', 'groups', 'providers', 'subPaths'}
 
 
 def with_strays(value, path, found):
-    """A copy with an unknown key in every object; their paths go to `found`."""
+    """Returns a copy with an unknown key in every object, and appends the paths of those keys to `found`."""
     if isinstance(value, list):
         return [with_strays(item, f'{path}[{index}]', found) for index, item in enumerate(value)]
     if not isinstance(value, dict):
@@ -39,7 +34,7 @@ def with_strays(value, path, found):
 class ZotConfigs(ht.TestCase):
     def hansa(self, command, path):
         return subprocess.run([str(ht.BINARY), command, str(path)], capture_output=True, text=True, timeout=30,
-                              cwd=self.folder)
+                              cwd=self.directory)
 
     def refused_keys(self, done, path):
         keys = []
@@ -53,7 +48,7 @@ class ZotConfigs(ht.TestCase):
         files = {path.name for path in CONFIGS.iterdir()} - {'expected.json'}
         self.assertEqual(files, set(EXPECTED))
 
-    def test_each_is_accepted_or_names_what_is_not_built(self):
+    def test_each_file_is_accepted_or_its_unimplemented_keys_are_named(self):
         for name, keys in EXPECTED.items():
             with self.subTest(name):
                 path = CONFIGS / name
@@ -64,25 +59,25 @@ class ZotConfigs(ht.TestCase):
                     continue
                 self.assertEqual(sorted(self.refused_keys(done, path)), sorted(keys), done.stderr)
                 for line in done.stderr.splitlines():
-                    self.assertIn('not built yet', line)
+                    self.assertIn('not implemented yet', line)
 
-    def test_none_is_half_accepted(self):
-        """What verify refuses, serve refuses in the same words, before it touches the disk."""
+    def test_serve_rejects_what_verify_rejects(self):
+        """`hansa serve` prints the same errors as `hansa verify`, before it writes to the disk."""
         for name, keys in EXPECTED.items():
             if keys:
                 with self.subTest(name):
                     done = self.hansa('serve', CONFIGS / name)
                     self.assertEqual(done.returncode, 1)
                     self.assertEqual(done.stderr, self.hansa('verify', CONFIGS / name).stderr)
-        self.assertEqual(list(self.folder.iterdir()), [])
+        self.assertEqual(list(self.directory.iterdir()), [])
 
-    def test_an_unknown_key_is_found_wherever_it_stands(self):
+    def test_unknown_key_is_detected_at_any_depth(self):
         for name in EXPECTED:
             if not name.endswith('.json'):
                 continue
             with self.subTest(name):
                 found = []
-                path = self.folder / name
+                path = self.directory / name
                 path.write_text(json.dumps(with_strays(json.loads((CONFIGS / name).read_text()), '', found)))
                 done = self.hansa('verify', path)
                 unknown = [line for line in done.stderr.splitlines() if 'unknown key' in line]
@@ -91,16 +86,16 @@ class ZotConfigs(ht.TestCase):
 
     def test_every_key_is_documented(self):
         schema = json.loads(subprocess.run([str(ht.BINARY), 'schema'], capture_output=True, text=True).stdout)
-        text = (ht.ROOT / 'docs/operations/configuration.md').read_text()
+        text = (ht.ROOT / 'docs/reference/configuration.md').read_text()
         top = [key for key in keys_of(schema, '') if f'`{key}`' not in text]
         self.assertEqual(top, [])
 
 
 def keys_of(schema, path):
-    """Paths of the keys that a document must name: what is built, and the outermost of what is not."""
+    """Yields the keys that must be documented: all implemented keys and the outermost unimplemented ones."""
     for name, child in schema.get('properties', {}).items():
         key = f'{path}.{name}' if path else name
-        if 'not built yet' in child.get('description', ''):
+        if 'not implemented yet' in child.get('description', ''):
             yield key
             continue
         inner = child.get('items', child)
@@ -110,7 +105,3 @@ def keys_of(schema, path):
             yield from keys_of(inner, key)
         else:
             yield key
-
-
-if __name__ == '__main__':
-    ht.main()

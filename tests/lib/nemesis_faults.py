@@ -1,8 +1,11 @@
-"""What the nemesis does to a cluster: each kind is a pair of acts, to hurt and to heal, on one node. A node is hurt only while
-every other one is well, as promised (P5): the next fault waits until all is whole again where the last one took bytes."""
+"""The faults that the nemesis injects into a cluster, one node at a time.
+
+Each fault method injects the fault and returns (a function that heals it, the URLs of the nodes that cannot respond).
+Hansa tolerates a fault on one node only while the others are healthy (P5), so after a fault that destroys data the
+nemesis waits for full redundancy.
+"""
 import json
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
@@ -10,30 +13,30 @@ import threading
 import time
 
 import cluster_testing as ct
-import lasting_pushes as lp
+import continuous_pushes as pushes
 from fake_clock import FakeClock
 from net_cluster import NetCluster, NetNode, Network, address, namespace, run
 from tags_workload import Fault
 
-DISK = '2500m'  # of a node, a tmpfs
-PIECE, SPACE_LEFT = 64 << 20, 16 << 10  # bytes, of a disk that is being filled
-# Certificates are what reads the wall clock: they are valid since an hour before they were made, and for 90 days.
+DISK = '2500m'  # size of each node's tmpfs
+PIECE, SPACE_LEFT = 64 << 20, 16 << 10  # bytes; first and last allocation step when filling a disk
+# Certificate validation reads the wall clock. Certificates are valid from an hour before issue and for 90 days.
 JUMPS = ('+20d', '-50m', '+1h', '-20m')
-LOSS = 15  # per cent
+LOSS = 15  # percent of packets
 SLOW = 2  # Mbit/s
 
 
 class NemesisNode(NetNode):
-    """A node with a disk of its own and a wall clock that a file sets."""
+    """A node with its own file system and a fake wall clock."""
 
     def write_config(self):
         super().write_config()
-        self.clock = FakeClock(self.folder / 'clock')
+        self.clock = FakeClock(self.directory / 'clock')
         self.data.mkdir(exist_ok=True)
         run('mount', '-t', 'tmpfs', '-o', f'size={DISK}', f'hansa-disk{self.number}', self.data)
 
     def within(self, *words):
-        # etcd is a child of Hansa, but makes no calls that the library could catch.
+        # etcd inherits this environment, but makes no calls that libfaketime can intercept.
         clock = [f'{name}={value}' for name, value in self.clock.environment().items()] if 'serve' in words else []
         return [*super().within(), 'env', *clock, *map(str, words)]
 
@@ -43,12 +46,12 @@ class NemesisNode(NetNode):
 
 
 class NemesisCluster(ct.TestCluster):
-    def __init__(self, folder):
-        super().__init__(folder, 0)
-        self.tool = NetCluster(folder)
+    def __init__(self, directory):
+        super().__init__(directory, 0)
+        self.tool = NetCluster(directory)
 
     def prepare_nodes(self, count):
-        self.tool.network = Network(count, None)  # made by who started this program
+        self.tool.network = Network(count, None)  # already created by the parent process
         self.tool.prepare(count, {'log': {'level': 'warn'}}, NemesisNode)
 
     def stop(self):
@@ -60,44 +63,44 @@ class NemesisCluster(ct.TestCluster):
 
 
 class Nemesis:
-    def __init__(self, cluster, source):
-        self.cluster, self.source, self.pushers, self.done = cluster, source, [], {}
+    def __init__(self, cluster, rng):
+        self.cluster, self.rng, self.pushers, self.done = cluster, rng, [], {}
         self.kinds = {
             'kill -9 of a node': self.kill, 'kill -9 of a node and its etcd': self.kill_all,
             'kill -9 of the etcd leader': self.kill_leader, 'SIGSTOP of a node': self.pause,
             'SIGSTOP of the etcd leader': self.pause_leader, 'partition of a node': self.partition,
-            'partition of one direction': self.deafen, 'lost packets': self.lose, 'a slow link': self.slow,
-            'a full disk': self.fill, 'a jump of the wall clock': self.jump, 'a destroyed disk': self.destroy,
-            'a disk set back to a copy': self.set_back, 'a cloned disk': self.clone}
+            'partition of one direction': self.partition_one_way, 'lost packets': self.drop_packets, 'a slow link': self.slow,
+            'a full disk': self.fill_disk, 'a jump of the wall clock': self.jump_clock, 'a destroyed disk': self.destroy,
+            'a disk rolled back to a snapshot': self.roll_back, 'a cloned disk': self.clone}
 
-    def course(self, count, only=()):
-        """Every kind in turn (of `only`, if any are named), in a drawn order, on drawn nodes."""
+    def schedule(self, count, only=()):
+        """Returns `count` faults on random nodes, cycling through all kinds (or those in `only`) in random order."""
         faults, names = [], []
         for _ in range(count):
             if not names:
-                names = self.source.sample(sorted(set(only) or self.kinds), len(only) or len(self.kinds))
-            faults.append(self.fault(names.pop(), self.source.choice(self.cluster.nodes), f'{len(faults) + 1}/{count}'))
+                names = self.rng.sample(sorted(set(only) or self.kinds), len(only) or len(self.kinds))
+            faults.append(self.fault(names.pop(), self.rng.choice(self.cluster.nodes), f'{len(faults) + 1}/{count}'))
         return faults
 
-    def fault(self, name, node, place):
+    def fault(self, name, node, progress):
         state = {'began': 0.0}
 
-        def hurt():
+        def inject():
             state['began'] = time.monotonic()
-            state['heal'], silent = self.kinds[name](node)
+            state['heal'], unresponsive = self.kinds[name](node)
             for pusher in self.pushers:
-                pusher.away = {n.number for n in self.cluster.nodes if n.url in silent}
-            return silent
+                pusher.unavailable = {n.number for n in self.cluster.nodes if n.url in unresponsive}
+            return unresponsive
 
         def heal():
             state['heal']()
             for pusher in self.pushers:
-                pusher.away = set()
+                pusher.unavailable = set()
             self.cluster.wait_ready()
             self.done[name] = self.done.get(name, 0) + 1
-            print(f'fault {place}: {name} (node {node.number}), all ready again after '
+            print(f'fault {progress}: {name} (node {node.number}), all ready again after '
                   f'{time.monotonic() - state["began"]:.1f} s', flush=True)
-        return Fault(f'{name} (node {node.number})', hurt, heal, seconds=self.source.uniform(1.0, 3.0))
+        return Fault(f'{name} (node {node.number})', inject, heal, seconds=self.rng.uniform(1.0, 3.0))
 
     # --- processes ---
 
@@ -123,7 +126,7 @@ class Nemesis:
         self.cluster.pause(pid)
         return lambda: self.cluster.resume(pid), []
 
-    # --- wires: clients reach every node, nodes do not reach each other ---
+    # --- network: clients still reach every node, but nodes may not reach each other ---
 
     def filter(self, node, rules):
         base = [*NetNode.within(node), 'nft']
@@ -141,11 +144,11 @@ class Nemesis:
         rules = [rule for ip in self.others(node) for rule in (f'input ip saddr {ip} drop', f'output ip daddr {ip} drop')]
         return self.filter(node, rules), [node.url]
 
-    def deafen(self, node):
-        """What one of the others says to it is lost; what it says arrives."""
-        return self.filter(node, [f'input ip saddr {self.source.choice(self.others(node))} drop']), [node.url]
+    def partition_one_way(self, node):
+        """Drops the packets from one other node to this node. Packets in the opposite direction still arrive."""
+        return self.filter(node, [f'input ip saddr {self.rng.choice(self.others(node))} drop']), [node.url]
 
-    def lose(self, node):
+    def drop_packets(self, node):
         return self.filter(node, [f'input numgen random mod 100 < {LOSS} drop']), []
 
     def slow(self, node):
@@ -156,10 +159,10 @@ class Nemesis:
 
     # --- disks and clocks ---
 
-    def fill(self, node):
+    def fill_disk(self, node):
         filler, size, step = node.data / 'filler', 0, PIECE
         with open(filler, 'wb') as file:
-            while step > SPACE_LEFT:  # others take of it meanwhile
+            while step > SPACE_LEFT:  # the node and its etcd allocate space concurrently
                 try:
                     os.posix_fallocate(file.fileno(), size, step)
                     size += step
@@ -168,41 +171,41 @@ class Nemesis:
 
         def heal():
             filler.unlink()
-            # A process that could not go on without space ended; its service manager starts it again.
+            # The node may have exited for lack of space. Restart it as a service manager would.
             if not node.pid:
                 self.cluster.start(node.number)
         return heal, [node.url]
 
-    def jump(self, node):
-        node.clock.set(self.source.choice(JUMPS))
+    def jump_clock(self, node):
+        node.clock.set(self.rng.choice(JUMPS))
         return lambda: node.clock.set('+0'), []
 
-    def wait_whole(self):
-        """For every node: each of them may lead the tasks that make it so."""
+    def wait_fully_replicated(self):
+        """Waits until every node reports full redundancy. Any of them may be the leader of the repair tasks."""
         for node in self.cluster.nodes:
-            lp.wait_full(self.cluster, node=node)
+            pushes.wait_full(self.cluster, node=node)
         self.cluster.wait(lambda: len(self.cluster.tool.voters()) == len(self.cluster.nodes), 120, 'three voters')
 
     def destroy(self, node):
-        self.wait_whole()
-        witness = next(n for n in self.cluster.nodes if n is not node)
+        self.wait_fully_replicated()
+        survivor = next(n for n in self.cluster.nodes if n is not node)
         lost = node.id
         self.cluster.kill(node.number, etcd=bool(node.etcd_pid))
         node.wipe()
 
         def heal():
-            self.cluster.wait(lambda: self.cluster.hansa('cluster', 'forget', lost, witness.config, check=False).returncode == 0,
-                              60, 'the lost member is given up')
-            self.cluster.tool.join_url = self.cluster.hansa('cluster', 'token', witness.config).stdout.strip()
+            self.cluster.wait(lambda: self.cluster.hansa('cluster', 'forget', lost, survivor.config, check=False).returncode == 0,
+                              60, 'the lost member is forgotten')
+            self.cluster.tool.join_url = self.cluster.hansa('cluster', 'token', survivor.config).stdout.strip()
             self.cluster.start(node.number)
-            self.wait_whole()
+            self.wait_fully_replicated()
         return heal, [node.url]
 
-    def set_back(self, node):
-        self.wait_whole()
-        copy = node.folder / 'copy'
+    def roll_back(self, node):
+        self.wait_fully_replicated()
+        copy = node.directory / 'copy'
         ct.copy_frozen(node, copy)
-        threading.Event().wait(self.source.uniform(0.5, 2.0))  # of commits that the copy does not know
+        threading.Event().wait(self.rng.uniform(0.5, 2.0))  # accumulate commits that the copy lacks
         self.cluster.kill(node.number, etcd=bool(node.etcd_pid))
         node.wipe()
 
@@ -211,32 +214,32 @@ class Nemesis:
                 shutil.move(entry, node.data / entry.name)
             copy.rmdir()
             self.cluster.start(node.number)
-            self.wait_whole()
+            self.wait_fully_replicated()
         return heal, [node.url]
 
     def clone(self, node):
-        """A second process on a copy of a folder whose node runs ends by itself, and hurts nobody."""
-        twin_data, log = node.folder / 'twin', node.folder / 'twin.log'
-        subprocess.run(['cp', '-a', str(node.data), str(twin_data)], check=False, stderr=subprocess.DEVNULL)
+        """Starts a second process on a copy of a running node's directory. It must exit and not affect the cluster."""
+        duplicate_data, log = node.directory / 'twin', node.directory / 'twin.log'
+        subprocess.run(['cp', '-a', str(node.data), str(duplicate_data)], check=False, stderr=subprocess.DEVNULL)
         config = json.loads(node.config.read_text())
-        config['storage']['rootDirectory'] = str(twin_data)
+        config['storage']['rootDirectory'] = str(duplicate_data)
         config['http']['port'] = '6000'
         config['cluster']['node'] |= {'url': node.url.replace('5000', '6000'), 'peer': f'n{node.number}.hansa.test:6001'}
         config['cluster']['metadata']['managed'] |= {'clientPort': 6379, 'peerPort': 6380}
-        file = node.folder / 'twin.json'
+        file = node.directory / 'twin.json'
         file.write_text(json.dumps(config))
         with open(log, 'wb') as out:
-            twin = subprocess.Popen([*NetNode.within(node), str(ct.tool.binaries()[0]), 'serve', str(file)],
+            duplicate = subprocess.Popen([*NetNode.within(node), str(ct.tool.binaries()[0]), 'serve', str(file)],
                                     stdin=subprocess.DEVNULL, stdout=out, stderr=out, start_new_session=True)
 
         def heal():
             try:
-                code = twin.wait(60)
+                code = duplicate.wait(60)
                 assert code != 0 and 'another process is alive' in log.read_text(errors='replace'), \
-                    f'a clone ended with {code}: {log.read_text(errors="replace")[-2000:]}'
+                    f'the clone exited with status {code}: {log.read_text(errors="replace")[-2000:]}'
             finally:
-                if twin.poll() is None:
-                    twin.kill()
-                    twin.wait()
-                shutil.rmtree(twin_data, ignore_errors=True)
+                if duplicate.poll() is None:
+                    duplicate.kill()
+                    duplicate.wait()
+                shutil.rmtree(duplicate_data, ignore_errors=True)
         return heal, []

@@ -1,0 +1,75 @@
+"""Selects and orders the tests, and isolates the pytest workers from each other."""
+import fcntl
+import os
+import signal
+import socket
+
+import pytest
+
+import hansa_testing as ht
+
+FIRST_PORT, PORTS_PER_WORKER, MAX_WORKERS = 15_000, 500, 32
+
+
+def pytest_addoption(parser):
+    parser.addoption('--nightly', action='store_true', help='also select the nightly tests, without the full volumes')
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config, items):
+    if not (ht.FULL or config.getoption('nightly')):
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker('nightly')])
+        items[:] = [item for item in items if not item.get_closest_marker('nightly')]
+    # Workers take whole classes in this order. Short tests at the end keep every worker busy until the run is over.
+    slow = {item.parent for item in items if item.get_closest_marker('slow')}
+    exclusive = {item.parent for item in items if item.get_closest_marker('exclusive')}
+    items.sort(key=lambda item: (item.parent in exclusive, item.parent not in slow, item.path.parent.name != 'cluster'))
+
+
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtest_protocol(item):
+    """Makes an exclusive test wait until no other test runs. This file serves as the lock."""
+    with open(__file__, 'rb') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX if item.get_closest_marker('exclusive') else fcntl.LOCK_SH)
+        yield
+
+
+def pytest_terminal_summary(terminalreporter):
+    """Lists skipped tests by name; pytest's own summary gives only a file and a line."""
+    for report in terminalreporter.stats.get('skipped', []):
+        terminalreporter.line(f'SKIPPED {report.nodeid} - {report.longrepr[2].removeprefix("Skipped: ")}')
+
+
+def reserve_worker_number(lock):
+    """Returns a number that no other worker on this machine has, including the workers of other pytest runs.
+
+    The reservation is the name of an abstract socket, so the kernel releases it however the worker exits.
+    """
+    for number in range(MAX_WORKERS):
+        try:
+            lock.bind(f'\0hansa-test-worker-{number}')
+            return number
+        except OSError:
+            continue
+    raise RuntimeError(f'{MAX_WORKERS} test workers are already running on this machine')
+
+
+def terminate_children():
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    os.killpg(0, signal.SIGTERM)
+
+
+def pytest_configure(config):
+    """Gives this worker and its child processes their own session, ports and network namespace names."""
+    if hasattr(config, 'workerinput'):
+        # Linux divides CPU time between sessions (autogroup), and every cluster node and etcd has its own session. In one
+        # shared session, all workers and their servers together would get only as much as a single node.
+        os.setsid()
+        config.add_cleanup(terminate_children)  # the terminal's Ctrl-C no longer reaches them
+    lock = socket.socket(socket.AF_UNIX)
+    config.add_cleanup(lock.close)
+    number = reserve_worker_number(lock)
+    first = FIRST_PORT + number * PORTS_PER_WORKER
+    os.environ['HANSA_PORT_RANGE'] = f'{first}-{first + PORTS_PER_WORKER - 1}'
+    os.environ['HANSA_NETNS_PREFIX'] = f'hansa{number}'
+    os.environ['PYTHONPATH'] = os.pathsep.join(map(str, config.getini('pythonpath')))
