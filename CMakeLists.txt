@@ -12,12 +12,17 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
 endif()
 
 option(HANSA_TESTS "build the tests" ON)
+option(HANSA_UNITY "compile each module as one translation unit" ON)
+option(HANSA_MUTANTS "compile the mutant switches of src/base/mutant_list.h; never for production" OFF)
 option(HANSA_FUZZ "build the fuzz targets (needs the fuzz preset)" OFF)
 set(HANSA_SANITIZE "" CACHE STRING "value for -fsanitize=, empty for none")
 
-add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wnon-virtual-dtor -Wimplicit-fallthrough -Werror
-                    -fno-omit-frame-pointer)
+add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wnon-virtual-dtor -Wimplicit-fallthrough
+                    -Wthread-safety -Werror -fno-omit-frame-pointer -pthread)
 add_link_options(-fuse-ld=lld-19)
+if(HANSA_MUTANTS)
+  add_compile_definitions(HANSA_MUTANTS)
+endif()
 if(HANSA_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
@@ -28,8 +33,9 @@ endif()
 
 include(cmake/third_party.cmake)
 include(cmake/etcd_proto.cmake)
-include(cmake/rooms.cmake)
-hansa_rooms(tools/rooms.txt)
+include(cmake/precompiled_headers.cmake)
+include(cmake/modules.cmake)
+hansa_add_modules(tools/modules.txt)
 include(cmake/ui.cmake)
 
 enable_testing()

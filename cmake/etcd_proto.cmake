@@ -1,5 +1,5 @@
-# etcd's v3 API as C++: the protos of Debian's golang-etcd-server-dev, stripped and compiled at build time into a library
-# of their own, without our warnings. Include as <etcd_proto/rpc.grpc.pb.h>.
+# Generates the C++ client of etcd's v3 API from the .proto files of Debian's golang-etcd-server-dev. The generated code
+# is a separate library that is compiled without warnings. Include it as <etcd_proto/rpc.grpc.pb.h>.
 pkg_check_modules(GRPC REQUIRED IMPORTED_TARGET grpc++ protobuf)
 find_program(PROTOC protoc REQUIRED)
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
@@ -20,7 +20,7 @@ add_custom_command(
   COMMAND ${PROTOC} -I ${etcd_out} --cpp_out=${etcd_out} --grpc_out=${etcd_out}
           --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} ${etcd_protos}
   DEPENDS ${CMAKE_SOURCE_DIR}/tools/strip_protos.py
-  COMMENT "etcd's protos" VERBATIM)
+  COMMENT "Generating the etcd client" VERBATIM)
 add_library(hansa_etcd_proto STATIC ${etcd_sources})
 target_include_directories(hansa_etcd_proto SYSTEM PUBLIC ${etcd_out})
 target_compile_options(hansa_etcd_proto PRIVATE -w)

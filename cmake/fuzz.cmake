@@ -1,41 +1,48 @@
-# Fuzz targets stand beside the code as <name>_fuzz.cc and become the programs <name>_fuzz (libFuzzer, with the fuzz
-# preset). Corpora: tests/corpora/<name>/. Everywhere else the same files are replayed by the program <name>_replay,
-# so that a crash once found stays a test.
+# Fuzz targets are stored beside the code as <name>_fuzz.cc, with their corpora in tests/corpora/<name>/. The fuzz preset
+# builds each as the libFuzzer program <name>_fuzz. Other presets build <name>_replay, which runs the corpus as a test.
 
-# Of its parser's sources, not of whole rooms: the configuration's would be the whole server, built for the sanitizers.
-function(hansa_fuzz_target short file)
+# Compiles only the sources that tests/corpora/targets.txt lists, because instrumenting whole modules takes minutes.
+function(hansa_add_fuzz_target name file)
   set(list_file ${CMAKE_SOURCE_DIR}/tests/corpora/targets.txt)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${list_file})
-  file(STRINGS ${list_file} line REGEX "^${short} *:")
+  file(STRINGS ${list_file} line REGEX "^${name} *:")
   if(NOT line)
-    message(FATAL_ERROR "tests/corpora/targets.txt does not name the sources of ${short}")
+    message(FATAL_ERROR "tests/corpora/targets.txt does not list the sources of ${name}")
   endif()
   string(REGEX MATCHALL "[^ :]+/[^ ]+" patterns "${line}")
-  list(TRANSFORM patterns REPLACE ".+" "${CMAKE_SOURCE_DIR}/src/\\0.cc")
-  file(GLOB sources CONFIGURE_DEPENDS ${patterns})
+  set(sources "")
+  foreach(pattern IN LISTS patterns)
+    file(GLOB_RECURSE matches CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${pattern}.cc)
+    if(NOT matches)
+      message(FATAL_ERROR "tests/corpora/targets.txt: ${name} lists ${pattern}, which matches no source file")
+    endif()
+    list(APPEND sources ${matches})
+  endforeach()
   list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
-  add_executable(${short}_fuzz ${file} ${sources})
-  target_link_libraries(${short}_fuzz PRIVATE hansa_base hansa_boost OpenSSL::Crypto simdjson::simdjson yaml-cpp
+  add_executable(${name}_fuzz ${file} ${sources})
+  target_link_libraries(${name}_fuzz PRIVATE hansa_base hansa_boost OpenSSL::Crypto simdjson::simdjson yaml-cpp
                         nlohmann_json::nlohmann_json PkgConfig::RE2 PkgConfig::CRYPT)
-  # What the target never calls may need other sources.
-  target_compile_options(${short}_fuzz PRIVATE -ffunction-sections -fdata-sections)
-  target_link_options(${short}_fuzz PRIVATE -fsanitize=fuzzer LINKER:--gc-sections)
-  add_dependencies(fuzz_targets ${short}_fuzz)
+  # The linker drops code that the target never calls, so its dependencies need not be listed.
+  target_compile_options(${name}_fuzz PRIVATE -ffunction-sections -fdata-sections)
+  target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer LINKER:--gc-sections)
+  add_dependencies(fuzz_targets ${name}_fuzz)
 endfunction()
 
 add_custom_target(fuzz_targets)
-foreach(room IN LISTS HANSA_ROOMS)
-  hansa_room_files(${room} "*_fuzz.cc" "${HANSA_ROOMS}" files)
-  hansa_room_target(${room} library)
+foreach(module IN LISTS HANSA_MODULES)
+  hansa_module_files(${module} "*_fuzz.cc" files)
+  hansa_module_target(${module} library)
   foreach(file IN LISTS files)
     get_filename_component(name ${file} NAME_WE)
-    string(REGEX REPLACE "_fuzz$" "" short ${name})
+    string(REGEX REPLACE "_fuzz$" "" name ${name})
     if(HANSA_FUZZ)
-      hansa_fuzz_target(${short} ${file})
+      hansa_add_fuzz_target(${name} ${file})
     elseif(HANSA_TESTS)
-      add_executable(${short}_replay ${file} ${CMAKE_SOURCE_DIR}/tests/replay_main.cc)
-      target_link_libraries(${short}_replay PRIVATE ${library})
-      add_test(NAME "fuzz corpus: ${short}" COMMAND ${short}_replay ${CMAKE_SOURCE_DIR}/tests/corpora/${short})
+      add_executable(${name}_replay ${file} $<TARGET_OBJECTS:hansa_replay_main>)
+      target_link_libraries(${name}_replay PRIVATE ${library})
+      add_test(NAME "fuzz corpus: ${name}" COMMAND ${name}_replay ${CMAKE_SOURCE_DIR}/tests/corpora/${name})
+      set_tests_properties("fuzz corpus: ${name}" PROPERTIES LABELS fast)
     endif()
   endforeach()
 endforeach()
+add_library(hansa_replay_main OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/tests/replay_main.cc)

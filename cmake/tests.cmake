@@ -1,36 +1,50 @@
-# Tests stand beside the code: <room>/**/*_test.cc become one program per room, which may also use the simulator's
-# ports and the real ones. tests/CMakeLists.txt adds what needs the whole server.
+# The C++ tests, which ctest runs. Tests that need real server processes are in Python; see pytest.ini.
+#
+# Labels: "fast" tests run in ./dev test --fast; "release-only" tests are not repeated in sanitizer builds.
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
-# Most of a test's time in the compiler went into the same headers, and into optimising what runs once. The rooms that
-# it tests are built as the preset says.
+# Test code runs once, so optimising it costs more than it saves. The libraries under test follow the preset.
 add_library(hansa_testing INTERFACE)
-target_compile_options(hansa_testing INTERFACE -O0 -pthread)
+target_compile_options(hansa_testing INTERFACE -O0)
 target_link_libraries(hansa_testing INTERFACE GTest::gtest_main GTest::gmock)
-file(CONFIGURE OUTPUT test_headers.cc CONTENT "")
-add_library(hansa_test_headers OBJECT ${CMAKE_BINARY_DIR}/test_headers.cc)
+hansa_add_precompiled_header(hansa_test_headers <gmock/gmock.h> <gtest/gtest.h> <fstream> <future>)
 target_link_libraries(hansa_test_headers PRIVATE hansa_testing)
-target_precompile_headers(hansa_test_headers PRIVATE <gmock/gmock.h> <gtest/gtest.h> <algorithm> <atomic> <chrono>
-                          <coroutine> <deque> <expected> <filesystem> <fstream> <functional> <future> <list> <map> <mutex>
-                          <optional> <ranges> <set> <span> <thread> <variant>)
 
-foreach(room IN LISTS HANSA_ROOMS)
-  hansa_room_files(${room} "*_test.cc" "${HANSA_ROOMS}" files)
+# Every test program may use both the simulated ports and the real ones.
+function(hansa_add_test_program name files)
+  string(REPLACE "/" "_" target "${name}_test")
+  add_executable(${target} ${files})
+  target_link_libraries(${target} PRIVATE ${ARGN} hansa_sim_ports hansa_io_asio hansa_testing)
+  target_precompile_headers(${target} REUSE_FROM hansa_test_headers)
+  gtest_discover_tests(${target} TEST_PREFIX "${name}: " DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
+                       PROPERTIES TIMEOUT 300 LABELS fast)
+endfunction()
+
+# Unit tests are stored beside the code, and those of one module form one program.
+foreach(module IN LISTS HANSA_MODULES)
+  hansa_module_files(${module} "*_test.cc" files)
   if(files)
-    string(REPLACE "/" "_" name "${room}")
-    add_executable(${name}_test ${files})
-    hansa_room_target(${room} library)
-    target_link_libraries(${name}_test PRIVATE ${library} hansa_sim_ports hansa_io_asio hansa_testing)
-    target_precompile_headers(${name}_test REUSE_FROM hansa_test_headers)
-    if(room MATCHES "^(registry|upkeep)$")
-      target_link_libraries(${name}_test PRIVATE hansa_node)  # their tests run whole nodes
+    hansa_module_target(${module} libraries)
+    if(module MATCHES "^(registry|maintenance|managed_etcd)$")
+      list(APPEND libraries hansa_node)  # These tests run whole nodes.
     endif()
-    gtest_discover_tests(${name}_test TEST_PREFIX "${room}: " DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60
-                         PROPERTIES TIMEOUT 300)
+    hansa_add_test_program(${module} "${files}" ${libraries})
   endif()
 endforeach()
-# They need the server program, which comes from the room `server`.
-if(TARGET hansa AND EXISTS ${CMAKE_SOURCE_DIR}/tests/CMakeLists.txt)
-  add_subdirectory(tests)
-endif()
+
+file(GLOB_RECURSE files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/inprocess/*_test.cc)
+hansa_add_test_program(inprocess "${files}" hansa_node)
+
+function(hansa_add_simulation name labels)
+  add_test(NAME "sim: ${name}" COMMAND hansa_sim ${ARGN})
+  set_tests_properties("sim: ${name}" PROPERTIES TIMEOUT 1800 LABELS "${labels}" COST 100)  # Long tests start first.
+endfunction()
+
+hansa_add_simulation("regression seeds" fast --list ${CMAKE_SOURCE_DIR}/sim/regressions.txt)
+hansa_add_simulation("200 single-node seeds" "" --seeds 200 --from 1)
+hansa_add_simulation("cluster seeds 1-150" "" --cluster --seeds 150 --from 1)
+hansa_add_simulation("cluster seeds 151-300" "" --cluster --seeds 150 --from 151)
+hansa_add_simulation("50 seeds against the reference registry" "" --oracle --seeds 50 --from 1)
+# A sanitizer replaces the heap that this test measures.
+hansa_add_simulation("memory use stays constant" release-only --memory --seeds 1)

@@ -1,4 +1,4 @@
-# Third-party libraries by the header prefix that rooms.txt uses. Debian 12 packages; nothing is downloaded or copied.
+# Maps the header prefixes of tools/modules.txt to libraries. All are Debian 12 packages; nothing is downloaded.
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
 find_package(SQLite3 3.40 REQUIRED)

@@ -1,78 +1,75 @@
 #!/usr/bin/env python3
-"""Refuses every #include that tools/rooms.txt does not allow. Run by the build's tests and by ./dev check."""
+"""Rejects every #include that tools/modules.txt does not allow, and every import in that file that is not used."""
 import pathlib
 import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
-# Headers of the C and POSIX world that carry ".h" or a folder and are free to all rooms.
-SYSTEM = re.compile(r'^(sys/|arpa/|netinet/|netdb\.h|link\.h|linux/|fcntl\.h|unistd\.h|signal\.h|malloc\.h|poll\.h|immintrin\.h|nmmintrin\.h|'
-                    r'cpuid\.h|pthread\.h|sched\.h|pwd\.h|spawn\.h|dirent\.h|stdlib\.h|string\.h|stdio\.h|stdint\.h|errno\.h|time\.h|sanitizer/)')
+# Every module may include the headers of C and POSIX.
+SYSTEM_HEADER = re.compile(r'(sys|arpa|netinet|linux|sanitizer)/|(netdb|link|fcntl|unistd|signal|malloc|poll|immintrin|'
+                           r'nmmintrin|cpuid|pthread|sched|pwd|spawn|dirent|stdlib|string|stdio|stdint|errno|time)\.h')
+TEST_FILE = re.compile(r'_(test|fuzz)\.cc$|/testing/')
 
 
-def read_rooms():
-    rooms = {}
-    for number, line in enumerate((ROOT / 'tools/rooms.txt').read_text().splitlines(), 1):
+def read_modules():
+    """Returns {module: the modules and third-party prefixes that it may include}."""
+    modules = {}
+    for number, line in enumerate((ROOT / 'tools/modules.txt').read_text().splitlines(), 1):
         if not line or line.startswith('#'):
             continue
         match = re.match(r'^([a-z/_]+)\s*:([^|]*)\|\s*(?:third:(.*))?$', line)
         if not match:
-            sys.exit(f'tools/rooms.txt:{number}: not "room : imports | third: prefixes"')
-        room, imports, third = match.group(1), match.group(2).split(), (match.group(3) or '').split()
-        rooms[room] = (imports, third)
-    for room, (imports, _) in rooms.items():
-        for other in imports:
-            if other != '*' and other not in rooms:
-                sys.exit(f'tools/rooms.txt: room {room} imports {other}, which is no room')
-    return rooms
+            sys.exit(f'tools/modules.txt:{number}: expected "module : imports | third: prefixes"')
+        for imported in match[2].split():
+            if imported not in modules:
+                sys.exit(f'tools/modules.txt:{number}: {match[1]} imports {imported}, which is not listed above it')
+        modules[match[1]] = {*match[2].split(), *(match[3] or '').split()}
+    return modules
 
 
-def room_of(path, rooms):
-    """The room with the longest folder that holds `path` (relative to src/, or to the root for sim/)."""
-    best = None
-    for room in rooms:
-        if str(path).startswith(room + '/') and (best is None or len(room) > len(best)):
-            best = room
-    return best
+def module_of(path, modules):
+    """Returns the innermost module that contains `path`, which is written as in an #include."""
+    return max((module for module in modules if path.startswith(module + '/')), key=len, default=None)
 
 
-def check_file(file, relative, rooms, problems):
-    room = room_of(relative, rooms)
-    if room is None:
-        problems.append(f'{file}: belongs to no room of tools/rooms.txt')
-        return
-    imports, third = rooms[room]
-    is_test = re.search(r'(_test|_bench|_fuzz)\.(cc|h)$', relative) or '/testing/' in relative
+def dependencies(file, modules):
+    """Yields (line number, header, module or third-party prefix) for each #include that needs permission."""
     for number, line in enumerate(file.read_text().splitlines(), 1):
-        match = INCLUDE.match(line)
-        if not match:
+        if not (match := INCLUDE.match(line)):
             continue
-        bracket, name = match.groups()
-        where = f'{file.relative_to(ROOT)}:{number}'
+        bracket, header = match.groups()
         if bracket == '"':
-            target = room_of(name, rooms)
-            if target is None:
-                problems.append(f'{where}: "{name}" is in no room; include project headers by their path under src/')
-            elif target != room and target not in imports and imports != ['*'] and not is_test:
-                problems.append(f'{where}: room {room} may not include {name} (room {target}); see tools/rooms.txt')
-        elif ('/' in name or name.endswith('.h')) and not SYSTEM.match(name):
-            allowed = any(name == p or (p.endswith('/') and name.startswith(p)) for p in third)
-            if not allowed and not (is_test and name.startswith(('gtest/', 'gmock/', 'benchmark/', 'openssl/'))) \
-                    and not is_test:
-                problems.append(f'{where}: room {room} may not include <{name}>; see tools/rooms.txt')
+            yield number, header, module_of(header, modules)
+        elif ('/' in header or header.endswith('.h')) and not SYSTEM_HEADER.match(header):
+            yield number, header, re.sub(r'/.*', '/', header)
+
+
+def problems(modules):
+    unused = {(module, allowed) for module in modules for allowed in modules[module]}
+    for file in sorted([*(ROOT / 'src').rglob('*'), *(ROOT / 'sim').rglob('*')]):
+        if file.suffix not in ('.h', '.cc'):
+            continue
+        name = str(file.relative_to(ROOT))
+        module = module_of(name.removeprefix('src/'), modules)
+        if module is None:
+            yield f'{name}: belongs to no module of tools/modules.txt'
+            continue
+        for number, header, dependency in dependencies(file, modules):
+            if dependency is None:
+                yield f'{name}:{number}: "{header}" is in no module; include project headers by their path under src/'
+            elif dependency != module and not TEST_FILE.search(name):
+                unused.discard((module, dependency))
+                if dependency not in modules[module]:
+                    yield f'{name}:{number}: module {module} may not include {header}; see tools/modules.txt'
+    for module, allowed in sorted(unused):
+        yield f'tools/modules.txt: module {module} does not use {allowed}; remove it from the list'
 
 
 def main():
-    rooms = read_rooms()
-    problems = []
-    for base in (ROOT / 'src', ROOT / 'sim'):
-        for file in sorted(base.rglob('*')):
-            if file.suffix in ('.h', '.cc'):
-                anchor = ROOT / 'src' if base.name == 'src' else ROOT
-                check_file(file, str(file.relative_to(anchor)), rooms, problems)
-    print('\n'.join(problems) if problems else 'rooms: every include is allowed')
-    return 1 if problems else 0
+    found = list(problems(read_modules()))
+    print('\n'.join(found) if found else 'modules: every include is allowed')
+    return 1 if found else 0
 
 
 if __name__ == '__main__':

@@ -1,74 +1,216 @@
 #!/usr/bin/env python3
-"""House rules that a compiler does not check: sizes, banned constructs, headers that nobody includes."""
+"""Checks the rules that a compiler does not check: sizes, banned constructs, vocabulary and design tags.
+
+With --words PATH..., only the vocabulary of those paths is checked.
+"""
+import collections
 import pathlib
 import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-MAX_FILE, MAX_FUNCTION, MAX_LINE = 500, 70, 120
+MAX_FILE_LINES, MAX_FUNCTION_LINES = 500, 70  # Lines that hold only a comment do not count.
+MAX_LINE_WIDTH = 120
+MAX_CLASS_METHODS = 30  # Methods that are defined outside the class body.
 
-# (pattern, folders or files where it is allowed, what to use instead)
+# Classes that were too large when the limit was introduced. These numbers may only go down.
+LARGE_CLASSES = {'blob::disk::Store': 71, 'catalog::Snapshot': 69, 'managed_etcd::ManagedEtcd': 43,
+                 'meta::etcd::EtcdStore': 66}
+
+# Each entry is (pattern, path prefixes where it is allowed, what to use instead).
 BANNED = [
-    (r'\bstd::regex\b|#include <regex>', (), 'RE2 or a hand-written parser: std::regex overflows the stack'),
+    (r'\bstd::regex\b|#include <regex>', (), 'RE2 or a hand-written parser, because std::regex overflows the stack'),
     (r'\basio::detached\b', (), 'TaskScope::spawn'),
     (r'\b(system|steady|high_resolution)_clock::now\b', ('src/io/asio/',), 'io::Clock'),
     (r'\brandom_device\b|\bmt19937|#include <random>', (), 'io::Random'),
     (r'\bthis_thread::sleep|\busleep\(', ('src/io/asio/',), 'io::sleep_for, or wait for the event itself'),
     (r'\bvolatile\b', (), 'std::atomic'),
-    (r'\bFIXME\b|\bTODO\b|\bXXX\b', (), 'do it now or write an issue'),
-    (r'catch \(\.\.\.\)(?!.*throw)', ('src/io/', 'src/http/'), 'catch what you expect'),
-    (r'std::filesystem::', ('src/io/asio/', 'src/server/', 'tests/'), 'io::Disk'),
+    (r'catch \(\.\.\.\)(?!.*throw)', ('src/io/', 'src/http/'), 'a handler for the exception that you expect'),
+    (r'std::filesystem::', ('src/io/asio/', 'src/server/', 'src/cli/', 'src/admin/', 'src/config/', 'src/importer/',
+                           'tests/replay_main.cc'), 'io::Disk'),
     (r'co_await[^;]*\?[^;]*co_await', (), 'one co_await per statement'),
-    (r'/work/|/root/', (), 'no paths of a machine'),
+    (r'\bstd::mutex\b', ('src/base/mutex.h',), 'hansa::Mutex, which -Wthread-safety can check'),
 ]
-FUNCTION_END = re.compile(r'^\}')
-CONTROL = re.compile(r'^(namespace|class|struct|enum|union|extern|#|\}|//|template <|using|static_assert|constexpr auto)')
+BANNED_IN_COMMENTS_TOO = [
+    (r'\bFIXME\b|\bTODO\b|\bXXX\b', 'an issue, or do it now'),
+    (r'/work/|/root/', 'a path that does not depend on the machine'),
+]
+
+# Words of the project's former private vocabulary, and the standard terms that replace them.
+RETIRED_WORDS = {
+    'anew': 'again', 'whoever|somebody|nobody|everybody': 'a noun, such as the caller or no node',
+    'holders?': 'replicator, parent or client', 'graves?|buried': 'tombstone', 'doors?|gates?': 'guard or socket',
+    'pulses?': 'heartbeat', 'unkept': 'uncached', 'upkeep': 'maintenance', 'keepers?': 'supervisor',
+    'seats?': 'voter registration', 'patience': 'timeout', 'believed': 'verified', 'rot|rotten|rots': 'corruption',
+    'put away': 'quarantine', 'owed': 'pending', 'left out': 'exception or omitted',
+    'signs? of life': 'liveness lease', 'slow clock': 'GC clock', 'beds?|rigs?': 'fixture',
+    'rooms?': 'module or space', 'house': 'lint', 'warts?': 'fault', 'planted': 'mutant', 'folders?': 'directory',
+    'catalogues?': 'catalog', 'founding|founder|founded': 'bootstrap', 'takes? part': 'register or participate',
+    'stands? aside': 'begin shutdown',
+}
+RETIRED = [(re.compile(rf'\b(?:{words})\b'), instead) for words, instead in RETIRED_WORDS.items()]
+# Stored keys, SQL names and peer protocol fields keep their old names for compatibility.
+STORED_NAMES = re.compile(r'\b(grave|seat)/|\bcatalog_\w*(holder|grave)\w*|\bgrave_mod\b|\b[fr]\.holder\b|\(holder\)|'
+                          r'\b(graves|holder) INTEGER|\bholder(, kind|=\?| FROM)|links, graves|graves=graves')
+STORED_NAME_MARKER = 'stored name'  # A line that contains this text, in a comment, is exempt from the vocabulary.
+VOCABULARY_EXEMPT = ('tools/lint.py', 'tools/tools_test.py', 'docs/design/glossary.md', 'LICENSE',
+                     'tests/zot-configs/')
+TEXT_SUFFIXES = ('.h', '.cc', '.py', '.md', '.js', '.html', '.css', '.cmake', '.txt', '.go', '.sh', '.ini', '.svg', '')
+
+DESIGN_TAG = re.compile(r'(?<![\w/.+-])[PHT][1-9][0-9]?(?![\w/+-])')
+NOT_A_FUNCTION = re.compile(r'\s*(namespace|class|struct|enum|union|extern|#|\}|//|template <|using|static_assert|'
+                            r'(inline )?const(expr)? .*= |TEST)')
+
+
+def text_files(paths):
+    for path in paths:
+        for file in sorted(path.rglob('*')) if path.is_dir() else [path]:
+            if file.is_file() and file.suffix in TEXT_SUFFIXES and '__pycache__' not in file.parts:
+                yield file
+
+
+def name_of(file):
+    return str(file.resolve().relative_to(ROOT))
+
+
+def is_comment(line):
+    return line.lstrip().startswith('//')
+
+
+def is_test(name):
+    return re.search(r'_(test|fuzz)\.cc$|/testing/', name) is not None
+
+
+def retired_words(name, lines):
+    if name.startswith(VOCABULARY_EXEMPT):
+        return
+    for number, line in enumerate([name, *lines]):  # Line 0 is the file name.
+        if STORED_NAME_MARKER in line.lower():
+            continue
+        words = re.sub(r'(?<=[a-zA-Z])(?=[A-Z][a-z])|_', ' ', STORED_NAMES.sub('', line)).lower()
+        for pattern, instead in RETIRED:
+            if match := pattern.search(words):
+                yield f'{name}:{number}: retired word "{match[0]}"; use {instead}'
 
 
 def long_functions(lines):
-    """Functions as clang-format lays them out: a line at column 0 that opens a brace, closed by '}' at column 0."""
-    start = None
+    """Yields (line number, length) of functions that are too long. Relies on the layout that clang-format produces."""
+    number = 0
+    while number < len(lines):
+        line = lines[number]
+        number += 1
+        if not line.rstrip().endswith('{') or NOT_A_FUNCTION.match(line):
+            continue
+        first = number - 1
+        # The signature can span several lines, and so can the initialiser list of a constructor.
+        while first > 0 and (lines[first - 1].endswith((',', '(')) or lines[first].lstrip().startswith(':')):
+            first -= 1
+        if NOT_A_FUNCTION.match(lines[first]):
+            continue
+        closing = re.match(r' *', lines[first])[0] + '}'
+        end = next((n for n in range(number, len(lines)) if lines[n].startswith(closing)), number)
+        length = sum(not is_comment(text) for text in lines[number - 1:end + 1])
+        if length > MAX_FUNCTION_LINES:
+            yield number, length
+        number = end
+
+
+def cpp_problems(name, lines):
+    code_lines = sum(not is_comment(line) for line in lines)
+    if code_lines > MAX_FILE_LINES:
+        yield f'{name}: {code_lines} lines of code; the limit is {MAX_FILE_LINES}, so divide the file'
     for number, line in enumerate(lines, 1):
-        if start is None:
-            if line and not line[0].isspace() and line.rstrip().endswith('{') and not CONTROL.match(line):
-                start = number
-        elif FUNCTION_END.match(line):
-            if number - start + 1 > MAX_FUNCTION:
-                yield start, number - start + 1
-            start = None
+        if len(line) > MAX_LINE_WIDTH and not re.search(r'https?://', line):
+            yield f'{name}:{number}: line of {len(line)} characters; the limit is {MAX_LINE_WIDTH}'
+        for pattern, allowed, instead in BANNED:
+            if re.search(pattern, line.split('//')[0]) and not name.startswith(allowed):
+                yield f'{name}:{number}: banned: {line.strip()[:60]}; use {instead}'
+        for pattern, instead in BANNED_IN_COMMENTS_TOO:
+            if re.search(pattern, line):
+                yield f'{name}:{number}: banned: {line.strip()[:60]}; use {instead}'
+    if not name.endswith('_test.cc'):
+        for number, length in long_functions(lines):
+            yield f'{name}:{number}: function of {length} lines; the limit is {MAX_FUNCTION_LINES}'
+
+
+def large_classes(sources):
+    methods = collections.Counter()
+    for name, lines in sources.items():
+        if name.endswith('.cc') and name.startswith('src/') and not is_test(name):
+            namespace = re.search(r'^namespace hansa::([\w:]+)', '\n'.join(lines), re.MULTILINE)
+            for line in lines:
+                if match := re.match(r'(?:\w[^=(]*[ &*])?([A-Z]\w*)::~?\w+\(', line):
+                    methods[f'{namespace[1]}::{match[1]}' if namespace else match[1]] += 1
+    for name in sorted(methods.keys() | LARGE_CLASSES.keys()):
+        limit = LARGE_CLASSES.get(name, MAX_CLASS_METHODS)
+        if methods[name] > limit:
+            yield f'class {name} defines {methods[name]} methods; the limit is {limit}, so split it by responsibility'
+        elif name in LARGE_CLASSES and methods[name] < limit:
+            yield f'tools/lint.py: class {name} now defines {methods[name]} methods; lower its entry in LARGE_CLASSES'
+
+
+def unused_headers(sources):
+    included = {match[1] for lines in sources.values() for line in lines
+                if (match := re.match(r'\s*#include "([^"]+)"', line))}
+    for name in sources:
+        if name.endswith('.h') and name.removeprefix('src/') not in included:
+            yield f'{name}: no file includes this header'
+
+
+def undefined_tags(texts):
+    """A tag such as (H4) must be defined by a table row or a heading in docs/design."""
+    defined = {match[1] for name, lines in texts.items() if name.startswith('docs/design/') for line in lines
+               if (match := re.match(r'(?:\| *|#+ +)\**([PHT]\d+)\b', line))}
+    for name, lines in texts.items():
+        for number, line in enumerate(lines, 1):
+            if name.endswith('.md'):
+                prose = line
+            else:
+                prose = line.partition('//')[2] if name.endswith(('.h', '.cc')) else ''
+            for tag in sorted(set(DESIGN_TAG.findall(prose)) - defined):
+                yield f'{name}:{number}: tag {tag} is not defined in docs/design'
+            if re.search(r'\bDESIGN\b|design review', line) and name != 'tools/lint.py':
+                yield f'{name}:{number}: cites a document outside the repository; cite a page of docs/design'
+
+
+def broken_links(texts):
+    """Checks the relative links of Markdown files, and the documents that other files cite."""
+    for name, lines in texts.items():
+        for number, line in enumerate(lines, 1):
+            if name.endswith('.md'):
+                targets = [(ROOT / name).parent / path for path in re.findall(r'\]\((?!\w+:)([^)#]+)', line)]
+            else:
+                targets = [ROOT / path for path in re.findall(r'(?<![\w/])docs/[\w-]+/[\w/-]+\.md', line)]
+            for target in targets:
+                if not target.exists():
+                    yield f'{name}:{number}: {name_of(target)} does not exist'
+
+
+def read(paths):
+    return {name_of(file): file.read_text().splitlines() for file in text_files(paths)
+            if not name_of(file).startswith('tests/corpora/')}
+
+
+def all_problems():
+    texts = read(path for path in sorted(ROOT.iterdir()) if path.name != 'build' and not path.name.startswith('.'))
+    sources = {name: lines for name, lines in texts.items() if name.endswith(('.h', '.cc'))}
+    for name, lines in texts.items():
+        yield from retired_words(name, lines)
+    for name, lines in sources.items():
+        yield from cpp_problems(name, lines)
+    yield from large_classes(sources)
+    yield from unused_headers(sources)
+    yield from undefined_tags(texts)
+    yield from broken_links(texts)
 
 
 def main():
-    problems = []
-    files = [f for base in ('src', 'sim', 'bench', 'tests') for f in sorted((ROOT / base).rglob('*'))
-             if f.suffix in ('.h', '.cc')]
-    included = set()
-    for file in files:
-        name = str(file.relative_to(ROOT))
-        lines = file.read_text().splitlines()
-        is_test = re.search(r'_(test|bench|fuzz)\.cc$', name) is not None
-        if len(lines) > MAX_FILE:
-            problems.append(f'{name}: {len(lines)} lines; divide it (at most {MAX_FILE})')
-        for number, line in enumerate(lines, 1):
-            if len(line) > MAX_LINE and 'http' not in line:
-                problems.append(f'{name}:{number}: line of {len(line)} characters (at most {MAX_LINE})')
-            for pattern, allowed, instead in BANNED:
-                code = line if 'TODO' in pattern or '/work/' in pattern else line.split('//')[0]
-                if re.search(pattern, code) and not name.startswith(allowed or ('\0',)):
-                    problems.append(f'{name}:{number}: banned: {line.strip()[:60]}; use {instead}')
-            match = re.match(r'\s*#include "([^"]+)"', line)
-            if match:
-                included.add(match.group(1))
-        if not is_test:
-            for start, length in long_functions(lines):
-                problems.append(f'{name}:{start}: function of {length} lines (at most {MAX_FUNCTION})')
-    for file in files:
-        if file.suffix == '.h':
-            name = str(file.relative_to(ROOT))
-            short = name[4:] if name.startswith('src/') else name
-            if short not in included:
-                problems.append(f'{name}: nobody includes this header')
-    print('\n'.join(problems) if problems else 'tidy: the house rules hold')
+    if sys.argv[1:2] == ['--words']:
+        texts = read(map(pathlib.Path, sys.argv[2:]))
+        problems = [problem for name, lines in texts.items() for problem in retired_words(name, lines)]
+    else:
+        problems = list(all_problems())
+    print('\n'.join(problems) if problems else 'lint: no problems')
     return 1 if problems else 0
 
 

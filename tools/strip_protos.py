@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Copies etcd's .proto files without what only Go needs: gogoproto options and the HTTP gateway's annotations.
+"""Copies etcd's .proto files and removes the parts that only Go needs: gogoproto options and the HTTP gateway's annotations.
 
-strip_protos.py OUT FOLDER...   finds rpc.proto, kv.proto and auth.proto below the first FOLDER that has them
+Usage: strip_protos.py OUTPUT DIRECTORY...
+The first DIRECTORY that contains rpc.proto, kv.proto and auth.proto is used.
 """
 import pathlib
 import re
@@ -10,12 +11,12 @@ import sys
 FILES = {'rpc.proto': 'etcdserverpb', 'kv.proto': 'mvccpb', 'auth.proto': 'authpb'}
 
 
-def find(folders):
-    for folder in map(pathlib.Path, folders):
-        found = {name: next(folder.rglob(f'{package}/{name}'), None) for name, package in FILES.items()}
+def find(directories):
+    for directory in map(pathlib.Path, directories):
+        found = {name: next(directory.rglob(f'{package}/{name}'), None) for name, package in FILES.items()}
         if all(found.values()):
             return found
-    sys.exit(f'strip_protos: etcd\'s protos are in none of {", ".join(map(str, folders))}; '
+    sys.exit(f'strip_protos: etcd\'s protos are in none of {", ".join(map(str, directories))}; '
              'install golang-etcd-server-dev')
 
 

@@ -1,0 +1,67 @@
+"""Tests of the development tools. Shell scripts that fail on demand stand in for the programs that the tools run."""
+import pathlib
+import subprocess
+
+import pytest
+
+import fuzz
+import lint
+import seeds
+
+pytestmark = [pytest.mark.fast, pytest.mark.release_only]
+
+SIMULATOR_THAT_CRASHES_AT_SEED_250 = '''
+[ "$4" -le 250 ] && [ $(($4 + $2)) -gt 250 ] && kill -KILL $$
+echo "$2 seeds from $4: 0 failed; $2 virtual minutes, 0 events, 0 acknowledged pushes, 0 crashes"
+'''
+
+
+def script(path, text):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text('#!/bin/sh\n' + text)
+    path.chmod(0o755)
+    return path
+
+
+@pytest.mark.parametrize('status, passes', [(0, True), (1, False)])
+def test_fuzzing_fails_only_on_a_finding(tmp_path, status, passes):
+    script(tmp_path / 'build/fuzz/one_fuzz', f'echo stat::number_of_executed_units: 1000; exit {status}')
+    assert fuzz.fuzz(fuzz.Target(tmp_path, 'one', ['a/parser']), 2) == passes
+
+
+def test_a_seed_that_crashes_the_simulator_is_reported_and_the_others_still_run(tmp_path, capsys):
+    total = seeds.run([script(tmp_path / 'sim', SIMULATOR_THAT_CRASHES_AT_SEED_250)], range(1, 402))
+    assert (total.seeds, total.failed, total.minutes) == (401, 1, 400)
+    assert './dev sim --seeds 1 --from 250 --trace' in capsys.readouterr().out
+
+
+def test_a_sanitizer_report_fails_a_command_that_succeeds(tmp_path):
+    def run(text):
+        done = subprocess.run([pathlib.Path(__file__).with_name('sanitized'), script(tmp_path / 'test', text)],
+                              capture_output=True, text=True)
+        return done.returncode, 'a race' in done.stderr
+
+    assert run('exit 0') == (0, False)
+    assert run('exit 8') == (8, False)
+    for name in ('ASAN', 'UBSAN', 'TSAN'):
+        assert run(f'to=${{{name}_OPTIONS##*log_path=}}; echo a race >"${{to%% *}}.1"') == (1, True), name
+
+
+@pytest.mark.parametrize('line, problems', [
+    ('// Starts anew.', 1), ('class ClusterBed {', 1), ('int max_patience_;', 1), ('TLSFolder f;', 1),
+    ('// The key grave/<digest>.', 0), ('json["owed"];  // Stored name.', 0), ('embedded origin, rotate', 0)])
+def test_lint_finds_retired_words_in_prose_and_identifiers(line, problems):
+    assert len(list(lint.retired_words('src/a.h', [line]))) == problems
+
+
+def test_lint_finds_a_long_method_inside_a_class_and_ignores_comments():
+    def method(body_line):
+        return ['class A {', '  A(int b,', '    int c)', '      : b_(b) {', '  }', '  void f() {', *[body_line] * 80, '  }', '};']
+
+    assert list(lint.long_functions(method('    g();'))) == [(6, 82)]
+    assert list(lint.long_functions(method('    // A comment.'))) == []
+
+
+def test_lint_finds_a_tag_that_the_design_does_not_define():
+    texts = {'docs/design/hazards.md': ['| H4 | A restored disk. |'], 'src/a.h': ['// See (H4, T8).']}
+    assert list(lint.undefined_tags(texts)) == ['src/a.h:1: tag T8 is not defined in docs/design']
