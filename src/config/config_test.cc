@@ -365,7 +365,8 @@ TEST(Config, ParsesAddressLikeZot) {
 
 TEST(Config, WarnsIfNoUserMayReadMetrics) {
   const std::string rules =
-      R"(,"http":{"auth":{"htpasswd":{"path":"/h"}},"accessControl":{"repositories":{"**":{"defaultPolicy":["read"]}}%}})"
+      R"(,"http":{"auth":{"htpasswd":{"path":"/h"}},"accessControl":)"
+      R"({"repositories":{"**":{"defaultPolicy":["read"]}}%}})"
       R"(,"extensions":{"metrics":{"enable":true}})";
   const auto with_readers = [&rules](const std::string& readers) {
     std::string text = rules;
