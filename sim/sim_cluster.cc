@@ -228,7 +228,8 @@ bool SimCluster::all_ready() const {
 
 bool SimCluster::sees_all(const Machine& machine) const {
   auto& node = *machine.process->node;
-  if (node.status().members_alive != started()) return false;
+  const auto status = node.status();
+  if (status.members_alive != started() || !status.metadata || !status.metadata->reachable) return false;
   auto view = node.catalog().snapshot();
   if (!view) return false;
   const auto layout = view->layout();

@@ -135,6 +135,11 @@ class Node:
         except (OSError, ValueError, KeyError):
             return f'node{self.number}'
 
+    @property
+    def name(self):
+        """The member's name in a cluster whose nodes share a host."""
+        return urllib.parse.urlsplit(self.url).netloc
+
     def write_config(self):
         config = {
             'distSpecVersion': '1.1.1', 'storage': {'rootDirectory': str(self.data)},

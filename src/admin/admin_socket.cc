@@ -22,6 +22,8 @@ constexpr int backlog = 4;
 constexpr std::size_t max_command_bytes = 4096;                          // Bytes.
 constexpr std::size_t max_detail_bytes = std::size_t{16} * 1024 * 1024;  // Per response.
 constexpr io::Duration progress_interval = std::chrono::milliseconds(500);
+constexpr io::Duration starting_poll_interval = std::chrono::milliseconds(50);
+constexpr std::string_view starting_prefix = "starting ";
 constexpr timeval socket_timeout{.tv_sec = 5, .tv_usec = 0};  // For one read or write.
 
 class Descriptor {
@@ -215,7 +217,10 @@ io::Task<std::string> answer_cluster(std::string arguments, AdminServices& servi
   const std::size_t space = arguments.find(' ');
   std::string verb = arguments.substr(0, space);
   std::string argument = space == std::string::npos ? "" : arguments.substr(space + 1);
-  services.log.info("received an admin command", {{"command", "cluster " + arguments}});
+  // Scripts poll these two, and they change nothing.
+  if (verb != "status" && verb != "may-stop") {
+    services.log.info("received an admin command", {{"command", "cluster " + arguments}});
+  }
   auto answer = co_await services.cluster(std::move(verb), std::move(argument));
   if (!answer) co_return "error " + answer.error().message + "\n";
   co_return "answer " + *answer + "\n";
@@ -248,6 +253,21 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
   co_await io::blocking(io::Pool::metadata, std::move(write));
 }
 
+io::Task<void> answer_while_starting(const AdminSocket& socket, std::function<std::string()> explain) {
+  while (true) {
+    auto slept = co_await io::sleep_for(starting_poll_interval);
+    if (!slept) co_return;
+    const Descriptor connection(socket.accept());
+    if (connection.get() < 0) continue;
+    auto answer = [fd = connection.get(), line = std::string(starting_prefix) + explain() + "\n"] {
+      set_timeouts(fd);
+      read_command(fd);  // Closing the connection with unread data would reset it.
+      send_all(fd, line);
+    };
+    co_await io::blocking(io::Pool::programs, std::move(answer));
+  }
+}
+
 Result<void> send_command(const std::string& root, std::string_view command,
                           const std::function<void(std::string_view)>& line) {
   HANSA_TRY(const Address address, address_in(root));
@@ -255,9 +275,7 @@ Result<void> send_command(const std::string& root, std::string_view command,
   if (socket.get() < 0) return errno_error(errno, "socket");
   if (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address.socket), sizeof address.socket) != 0) {
     const bool absent = errno == ENOENT || errno == ECONNREFUSED;
-    if (absent)
-      return make_error(ErrorCode::not_found, "no server is running on " + root +
-                                                  ", or it is still starting; its log shows what it is waiting for");
+    if (absent) return make_error(ErrorCode::not_found, "no server is running on " + root);
     return errno_error(errno, root + "/" + std::string(socket_name));
   }
   send_all(socket.get(), std::string(command) + "\n");
@@ -270,6 +288,9 @@ Result<void> send_command(const std::string& root, std::string_view command,
     if (got == 0) break;
     rest.append(buffer.data(), static_cast<std::size_t>(got));
     for (std::size_t end = rest.find('\n'); end != std::string::npos; end = rest.find('\n')) {
+      if (rest.starts_with(starting_prefix)) {
+        return make_error(ErrorCode::unavailable, rest.substr(starting_prefix.size(), end - starting_prefix.size()));
+      }
       line(std::string_view(rest).substr(0, end));
       rest.erase(0, end + 1);
     }

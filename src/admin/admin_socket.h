@@ -18,6 +18,7 @@
 //   told TEXT                an item that a dry run would remove, or that an undo cannot restore
 //   answer TEXT              the last line of any other successful command; text or JSON
 //   error MESSAGE            the last line of a failed command
+//   starting MESSAGE         the only line, for any command, while the server is starting
 #pragma once
 
 #include <functional>
@@ -64,8 +65,11 @@ struct AdminServices {
 // Handles the request on `connection` and closes it.
 io::Task<void> serve_connection(int connection, AdminServices& services);
 
+// Answers every request on `socket` with "starting" and the result of `explain`, until the task is cancelled.
+io::Task<void> answer_while_starting(const AdminSocket& socket, std::function<std::string()> explain);
+
 // Sends `command` to the server that runs on `root` and calls `line` for each response line. Fails with
-// ErrorCode::not_found if no server is running.
+// ErrorCode::not_found if no server is running, and with ErrorCode::unavailable if it is still starting.
 Result<void> send_command(const std::string& root, std::string_view command,
                           const std::function<void(std::string_view)>& line);
 

@@ -1,9 +1,11 @@
 #include "cli/cluster_commands.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "admin/admin_socket.h"
 #include "cli/cluster_init.h"
@@ -14,6 +16,9 @@
 
 namespace hansa::cli {
 namespace {
+
+constexpr int status_degraded = 3;  // Exit codes of `cluster status`.
+constexpr int status_down = 4;
 
 Result<config::Config> target(const ClusterArguments& arguments) {
   if (arguments.root.empty()) return load_or_default(arguments.config);
@@ -70,15 +75,58 @@ void print_table(const std::vector<std::vector<std::string>>& rows) {
   }
 }
 
-void print_status(const nlohmann::json& status) {
-  std::vector<std::vector<std::string>> rows{
-      {"MEMBER", "STATE", "ALIVE", "STORES BLOBS", "DISK FREE", "MISSING BLOBS", "VERSION", "URL"}};
-  // Leases do not expire without an etcd quorum, so a dead member would still appear alive.
-  const bool known = status.value("metadata", nlohmann::json::object()).value("reachable", true);
+// Returns "healthy", "degraded" or "down". A server of an earlier version does not report it.
+std::string health_text(const nlohmann::json& status) {
+  const bool problems = !status.value("degraded", nlohmann::json::array()).empty();
+  return status.value("health", problems ? "degraded" : "healthy");
+}
+
+std::string member_name(const nlohmann::json& status, const std::string& id) {
   for (const auto& member : status.value("members", nlohmann::json::array())) {
-    const std::string alive = known ? yes_no(member, "alive") : "unknown";
-    rows.push_back({text(member, "id"), text(member, "state"), alive, yes_no(member, "in_layout"), percent_free(member),
-                    missing_text(member), text(member, "version"), text(member, "url")});
+    if (member.value("id", "") == id) return member.value("name", id);
+  }
+  return id.empty() ? "-" : id;
+}
+
+// Returns a line such as "healthy: 3 of 3 members are alive; the etcd leader is node1.example".
+std::string headline(const nlohmann::json& status) {
+  if (status.value("metadata", nlohmann::json::object()).empty()) return health_text(status) + ": single node";
+  const auto members = status.value("members", nlohmann::json::array());
+  const auto alive = std::ranges::count_if(members, [](const auto& member) { return member.value("alive", false); });
+  const std::string line = health_text(status) + ": " + std::to_string(alive) + " of " +
+                           std::to_string(members.size()) + " members are alive";
+  const auto voters = status.value("voters", nlohmann::json::object()).value("members", nlohmann::json::array());
+  for (const auto& voter : voters) {
+    if (voter.value("leader", false))
+      return line + "; the etcd leader is " + member_name(status, voter.value("node", ""));
+  }
+  return voters.empty() ? line : line + "; no etcd leader responds";
+}
+
+// Returns groups of members such as "node1, node2 | node3".
+std::string drift_groups(const nlohmann::json& status, const nlohmann::json& rule) {
+  std::string out;
+  for (const auto& group : rule.value("groups", std::vector<std::vector<std::string>>{})) {
+    const char* separator = out.empty() ? "" : " | ";
+    for (const std::string& id : group) out += std::exchange(separator, ", ") + member_name(status, id);
+  }
+  return out;
+}
+
+std::string voter_role(const nlohmann::json& voter) {
+  if (voter.value("learner", false)) return "learner (not voting yet)";
+  return voter.value("leader", false) ? "voter (leader)" : "voter";
+}
+
+void print_status(const nlohmann::json& status) {
+  std::printf("%s\n\n", headline(status).c_str());
+  std::vector<std::vector<std::string>> rows{
+      {"MEMBER", "ID", "STATE", "ALIVE", "STORES BLOBS", "DISK FREE", "MISSING BLOBS", "VERSION", "URL"}};
+  for (const auto& member : status.value("members", nlohmann::json::array())) {
+    const bool alive = member.value("alive", false);
+    rows.push_back({member_name(status, text(member, "id")), text(member, "id"), text(member, "state"),
+                    yes_no(member, "alive"), yes_no(member, "in_layout"), alive ? percent_free(member) : "unknown",
+                    alive ? missing_text(member) : "unknown", text(member, "version"), text(member, "url")});
   }
   print_table(rows);
   if (status.contains("metadata") && status["metadata"].contains("reachable")) {  // Absent on a single node.
@@ -89,27 +137,34 @@ void print_status(const nlohmann::json& status) {
     if (text(metadata, "alarm") != "-") std::printf("ALARM: %s\n", text(metadata, "alarm").c_str());
   }
   if (status.contains("voters") && status["voters"].contains("members")) {
-    rows = {{"ETCD ID", "MEMBER", "RESPONDS", "ROLE"}};
+    rows = {{"MEMBER", "ETCD ID", "RESPONDS", "ROLE"}};
     for (const auto& voter : status["voters"].value("members", nlohmann::json::array())) {
-      rows.push_back({text(voter, "member"), text(voter, "node"), yes_no(voter, "answers"),
-                      voter.value("learner", false) ? "learner (not voting yet)" : "voter"});
+      rows.push_back({member_name(status, voter.value("node", "")), text(voter, "member"), yes_no(voter, "answers"),
+                      voter_role(voter)});
     }
     std::printf("\n");
     print_table(rows);
   }
   const auto problems = status.value("degraded", std::vector<std::string>{});
-  if (known && problems.empty() && status.value("drift", nlohmann::json::array()).empty())
-    std::printf("\nhealthy: no problems reported\n");
+  if (health_text(status) != "healthy") std::printf("\n");
   for (const auto& line : problems) {
     std::printf("degraded: %s\n", line.c_str());
   }
   for (const auto& rule : status.value("drift", nlohmann::json::array())) {
-    std::printf("drift: %s differs between members: %s\n", text(rule, "rule").c_str(), text(rule, "groups").c_str());
+    std::printf("drift: %s differs between members: %s\n", text(rule, "rule").c_str(),
+                drift_groups(status, rule).c_str());
   }
 }
 
 int show_status(const ClusterArguments& arguments, const config::Config& config) {
   const auto answer = admin::request_answer(config.storage.root, "cluster status");
+  if (!answer && answer.error().code == ErrorCode::unavailable) {  // The server is starting.
+    const std::string& reason = answer.error().message;
+    const nlohmann::json starting = {
+        {"health", "down"}, {"degraded", nlohmann::json::array({reason})}, {"members", nlohmann::json::array()}};
+    std::printf("%s\n", (arguments.json ? starting.dump() : "down: " + reason).c_str());
+    return status_down;
+  }
   if (!answer) return fail(answer.error());
   const auto status = nlohmann::json::parse(*answer, nullptr, false);
   if (arguments.json || !status.is_object()) {
@@ -117,7 +172,9 @@ int show_status(const ClusterArguments& arguments, const config::Config& config)
   } else {
     print_status(status);
   }
-  return 0;
+  if (!status.is_object()) return command_failed;
+  if (health_text(status) == "healthy") return 0;
+  return health_text(status) == "degraded" ? status_degraded : status_down;
 }
 
 int show_answer(const config::Config& config, const std::string& command) {
@@ -192,7 +249,6 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
     auto* command = cluster->add_subcommand(name, summary);
     command->footer(details);
     command->add_option("--root", out.root, "Data directory, instead of a configuration file");
-    command->add_flag("--json", out.json, "Print JSON (init, status and may-stop only)");
     return command;
   };
   const auto config = [&out](CLI::App* command) {
@@ -209,10 +265,11 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.backup = add("backup", "Write a backup of the cluster's metadata to a file", cluster_backup_help);
   out.restore = add("restore", "Create a new cluster on this machine from a metadata backup", restore_help);
   out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
+  for (auto* command : {out.init, out.status, out.may_stop}) command->add_flag("--json", out.json, "Print JSON");
   for (auto* command : {out.backup, out.restore}) command->add_option("FILE", out.file, "Backup file")->required();
   for (auto* command : {out.drain, out.undrain, out.forget})
-    command->add_option("ID", out.member, "Member id, from the MEMBER column of `hansa cluster status`")->required();
-  out.may_stop->add_option("ID", out.member, "Member id (default: this member)");
+    command->add_option("MEMBER", out.member, "Name or id of the member, as in `hansa cluster status`")->required();
+  out.may_stop->add_option("MEMBER", out.member, "Name or id of the member (default: this member)");
   for (auto* command : {out.may_stop, out.init, out.status, out.drain, out.undrain, out.forget, out.token,
                         out.clear_alarm, out.backup, out.restore, out.recover})
     config(command);
@@ -229,9 +286,9 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
 }
 
 int run_cluster_command(ClusterArguments arguments) {
-  // In "may-stop CONFIG" the only argument is the configuration, not a member id.
+  // In "may-stop CONFIG" the only argument is the configuration, not a member.
   const bool only_config = arguments.may_stop->parsed() && arguments.config.empty() && arguments.root.empty();
-  if (only_config && std::filesystem::exists(arguments.member)) arguments.config.swap(arguments.member);
+  if (only_config && std::filesystem::is_regular_file(arguments.member)) arguments.config.swap(arguments.member);
   const auto config = target(arguments);
   if (!config) return fail(config.error());
   if (arguments.mirrors->parsed()) return show_mirrors(arguments, *config);

@@ -43,6 +43,18 @@ void announce(const server::Application& application) {
   std::fflush(stdout);
 }
 
+// Returns the URL at which a browser finds this node's cluster page.
+std::string cluster_page_url(const server::Application& application) {
+  const auto& config = application.config();
+  std::string base = config.cluster.configured ? config.cluster.url : config.http.external_url;
+  while (base.ends_with('/')) base.pop_back();
+  if (!base.empty()) return base + "/cluster";
+  std::string host = config.http.address;
+  if (host.empty() || host == "0.0.0.0" || host == "::") host = "localhost";
+  if (host.contains(':') && !host.starts_with('[')) host = "[" + host + "]";
+  return (config.http.tls ? "https://" : "http://") + host + ":" + std::to_string(application.port()) + "/cluster";
+}
+
 // Overwrites join tokens in argv. Any local user can read a process's arguments, and a token admits a machine to the
 // cluster.
 void hide_tokens(std::span<char*> arguments) {
@@ -79,7 +91,8 @@ int serve(const std::string& file, const std::string& join) {
                            {"address", application.config().http.address},
                            {"port", static_cast<int>(application.port())},
                            {"tls", application.config().http.tls.has_value()},
-                           {"root", application.config().storage.root}});
+                           {"root", application.config().storage.root},
+                           {"status_page", cluster_page_url(application)}});
   application.run();
   application.stop();
   return 0;

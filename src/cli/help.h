@@ -85,7 +85,10 @@ Example:
   hansa cluster init config.json && hansa serve config.json)";
 
 inline constexpr const char* status_help =
-    R"(The first table lists the members. STORES BLOBS shows whether a member is assigned replicas
+    R"(The first word is healthy, degraded (pushes and pulls work, but something needs attention) or
+down (pushes fail). The exit code is 0, 3 or 4 accordingly, and 1 if no server is running.
+
+The first table lists the members. STORES BLOBS shows whether a member is assigned replicas
 of blobs, and MISSING BLOBS shows what it still has to fetch. The second table lists the members
 that run etcd. Each problem is printed as a line that starts with "degraded:".
 
@@ -98,17 +101,17 @@ inline constexpr const char* drain_help =
 Follow the progress with `hansa cluster status`. For a dead member, use `hansa cluster forget`.
 
 Example:
-  hansa cluster drain ff4ecd26de8cfb7c config.json)";
+  hansa cluster drain node3.example config.json)";
 
 inline constexpr const char* undrain_help = R"(Example:
-  hansa cluster undrain ff4ecd26de8cfb7c config.json)";
+  hansa cluster undrain node3.example config.json)";
 
 inline constexpr const char* forget_help =
     R"(Use this when a member's machine or disk will not return. `hansa cluster status` must already
 show the member as not alive. For a live member, use `hansa cluster drain`.
 
 Example:
-  hansa cluster forget ff4ecd26de8cfb7c config.json)";
+  hansa cluster forget node3.example config.json)";
 
 inline constexpr const char* may_stop_help =
     R"(Exits with code 0 if the member can stop. Otherwise prints the reason and exits with code 1.
@@ -116,7 +119,7 @@ Run it before each step of a rolling restart.
 
 Examples:
   hansa cluster may-stop config.json && systemctl restart hansa
-  hansa cluster may-stop ff4ecd26de8cfb7c config.json)";
+  hansa cluster may-stop node3.example config.json)";
 
 inline constexpr const char* token_help = R"(Keep the URL secret, because any machine can join with it.
 

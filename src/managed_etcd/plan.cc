@@ -186,10 +186,12 @@ std::vector<std::string> degraded(const ClusterState& cluster) {
   }
   for (const auto& voter : cluster.voters) {
     const std::string owner = owner_of(cluster, voter);
-    if (voter.learner) {
-      out.push_back("the voter of " + owner + "the etcd voter on node ");
-    } else if (!voter.responding) {
-      out.push_back("the etcd voter on node " + owner + " is not responding");
+    const std::string subject =
+        owner.empty() ? "the etcd voter " + member_text(voter.id) : "the etcd voter on " + owner;
+    if (!voter.responding) {
+      out.push_back(subject + (voter.name.empty() ? " has not started yet" : " is not responding"));
+    } else if (voter.learner) {
+      out.push_back(subject + " is catching up and does not vote yet");
     }
   }
   return out;

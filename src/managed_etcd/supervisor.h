@@ -60,6 +60,15 @@ struct SupervisorOptions {
   std::function<Result<void>(std::uint64_t bytes)> check_space = nullptr;
 };
 
+struct VoterCount {
+  std::size_t wanted = 0;
+  std::size_t present = 0;
+  std::size_t responding = 0;
+};
+
+// Returns when the newest complete periodic snapshot in `directory` was taken, or nullopt if there is none. Blocks.
+std::optional<io::WallTime> newest_snapshot(io::Disk& disk, const std::string& directory);
+
 class ManagedEtcd {
  public:
   struct Ports {
@@ -103,8 +112,8 @@ class ManagedEtcd {
   void renew_channels() { ++certificate_generation_; }
   // Returns the result of the latest poll as JSON for the cluster status, or an empty string before the first poll.
   std::string status_json() const;
-  // Returns true if etcd keeps its quorum without the voter of `node`, and false before the first poll.
-  bool may_stop(const std::string& node) const;
+  // Counts the voters of the latest poll, without learners. Returns nullopt before the first poll.
+  std::optional<VoterCount> voter_count() const;
   // Returns a description of each problem with the voters.
   std::vector<std::string> degraded() const;
   // Returns the nodes whose voters are needed for a quorum.

@@ -14,6 +14,7 @@ namespace {
 constexpr io::Duration poll_deadline = std::chrono::seconds(2);
 constexpr io::Duration round_deadline = std::chrono::seconds(30);       // Covers a poll of all voters and one change.
 constexpr io::Duration defragment_deadline = std::chrono::seconds(25);  // Fits within round_deadline.
+constexpr std::string_view snapshot_prefix = "metadata-";               // Followed by the time in seconds since 1970.
 constexpr std::string_view snapshot_suffix = ".snapshot";
 constexpr std::string_view unfinished_suffix = ".snapshot.new";
 constexpr std::string_view no_space = "NOSPACE";
@@ -106,6 +107,10 @@ io::Task<Result<meta::etcd::MembersReply>> ManagedEtcd::members() {
     if (last.code == ErrorCode::cancelled) break;
   }
   last_responder_.reset();
+  if (last.code != ErrorCode::cancelled) {  // Otherwise the status would keep showing the last successful poll.
+    const MutexLock guard(mutex_);
+    for (auto& voter : cluster_.voters) voter.responding = voter.leader = false;
+  }
   co_return last;
 }
 
@@ -252,6 +257,22 @@ io::Task<Result<void>> ManagedEtcd::disarm(meta::etcd::MaintenanceChannel& chann
 
 // ---- snapshots --------------------------------------------------------------------------------------------------
 
+std::optional<io::WallTime> newest_snapshot(io::Disk& disk, const std::string& directory) {
+  const auto entries = disk.list(directory);
+  if (!entries) return std::nullopt;
+  const std::string description_suffix = std::string(snapshot_suffix) + ".json";  // This file is written last.
+  std::uint32_t newest = 0;
+  for (const auto& entry : *entries) {
+    const std::string& name = entry.name;
+    if (!name.starts_with(snapshot_prefix) || !name.ends_with(description_suffix)) continue;
+    std::uint32_t stamp = 0;
+    const auto read = std::from_chars(name.data() + snapshot_prefix.size(), name.data() + name.size(), stamp);
+    if (read.ec == std::errc{}) newest = std::max(newest, stamp);
+  }
+  if (newest == 0) return std::nullopt;
+  return io::WallTime(std::chrono::seconds(newest));
+}
+
 io::Task<void> ManagedEtcd::snapshot_loop() {
   while (true) {
     auto slept = co_await io::sleep_for(options_.snapshot_interval);
@@ -286,7 +307,8 @@ io::Task<Result<void>> ManagedEtcd::snapshot_once() {
     return options_.check_space ? options_.check_space(database_size()) : Result<void>{};
   };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::maintenance, std::move(prepare)));
-  const std::string file = directory + "/metadata-" + std::to_string(stamp) + std::string(snapshot_suffix);
+  const std::string file =
+      directory + "/" + std::string(snapshot_prefix) + std::to_string(stamp) + std::string(snapshot_suffix);
   Result<BackupInfo> taken = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
   for (const auto& settings : endpoints()) {
     BackupSource source;
@@ -325,15 +347,23 @@ std::string ManagedEtcd::status_json() const {
                               {"node", voter.name},
                               {"learner", voter.learner},
                               {"answers", voter.responding},
+                              {"leader", voter.leader},
                               {"applied", voter.applied}});
   }
   out["degraded"] = managed_etcd::degraded(cluster_);
   return out.dump();
 }
 
-bool ManagedEtcd::may_stop(const std::string& node) const {
+std::optional<VoterCount> ManagedEtcd::voter_count() const {
   const MutexLock guard(mutex_);
-  return polled_ && managed_etcd::may_stop(cluster_, node);
+  if (!polled_) return std::nullopt;
+  VoterCount count{.wanted = cluster_.wanted};
+  for (const auto& voter : cluster_.voters) {
+    if (voter.learner) continue;
+    ++count.present;
+    if (voter.responding) ++count.responding;
+  }
+  return count;
 }
 
 std::vector<std::string> ManagedEtcd::degraded() const {

@@ -86,6 +86,17 @@ void ServerMetrics::set_counter(const std::string& name, std::uint64_t total, co
 
 void ServerMetrics::export_node(const NodeNumbers& now) {
   set_gauge("hansa_ready", now.ready ? 1 : 0, "1 if the node is ready to serve requests, otherwise 0");
+  set_gauge("hansa_degraded", now.degraded ? 1 : 0,
+            "1 if the cluster status on this node is degraded or down, otherwise 0");
+  set_gauge("hansa_down", now.down ? 1 : 0,
+            "1 if the cluster status on this node is down, so that pushes fail, otherwise 0");
+  for (const auto& [use, expiry] : now.certificate_expiries) {
+    registry_
+        .gauge("hansa_certificate_expiry_timestamp_seconds",
+               "Unix time at which a loaded certificate, or the first of a chain or bundle, expires, by use",
+               {{"certificate", use}})
+        .set(static_cast<double>(expiry));
+  }
   set_gauge("hansa_uploads", now.uploads, "Open upload sessions");
   set_counter("hansa_uploads_refused_total", now.uploads_refused, "Uploads refused because a limit was reached");
   set_counter("hansa_uploads_refused_per_client_total", now.uploads_refused_clients,
@@ -108,7 +119,7 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
               "Client connections refused because an address reached its per-client limit");
   set_gauge("hansa_members", now.members, "Members of the cluster; 1 on a single node");
   set_gauge("hansa_members_alive", now.members_alive,
-            "Members with a valid liveness lease; not updated while etcd is unreachable");
+            "Members that respond to heartbeats and, while etcd is reachable, hold their liveness lease");
   set_gauge("hansa_missing_blobs", now.replication.missing,
             "Referenced blobs that this node does not have; on a single node, as of the last scrub");
   if (now.metadata) export_cluster(now);
@@ -116,6 +127,18 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
 
 void ServerMetrics::export_cluster(const NodeNumbers& now) {
   set_counter("hansa_redirects_total", now.redirects, "Blob requests redirected to another member");
+  set_gauge("hansa_under_replicated_blobs", now.under_replicated_blobs,
+            "Blobs that lack a replica: all while a member is down, otherwise the most that one member is missing");
+  if (now.voters) {
+    set_gauge("hansa_voters", now.voters->present, "Voters of the managed etcd");
+    set_gauge("hansa_voters_responding", now.voters->responding,
+              "Voters of the managed etcd that respond to this node");
+    set_gauge("hansa_voters_wanted", now.voters->wanted, "Configured number of voters of the managed etcd");
+  }
+  if (now.snapshot_age) {
+    set_gauge("hansa_metadata_snapshot_age_seconds", *now.snapshot_age,
+              "Age of this member's newest periodic etcd snapshot, or the time since startup if it has none");
+  }
   const ReplicationNumbers& blobs = now.replication;
   set_gauge("hansa_missing_bytes", blobs.missing_bytes,
             "Size in bytes of the referenced blobs that this member does not have");

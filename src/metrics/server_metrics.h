@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -50,6 +51,13 @@ struct ReplicationNumbers {
   std::uint64_t fetched_bytes = 0;     // Cumulative.
 };
 
+// The voters of a managed etcd, without learners.
+struct VoterNumbers {
+  std::uint64_t wanted = 0;
+  std::uint64_t present = 0;
+  std::uint64_t responding = 0;
+};
+
 // The figures that are read at each scrape. Cumulative ones count from the start of the process.
 struct NodeNumbers {
   bool ready = false;
@@ -74,6 +82,12 @@ struct NodeNumbers {
   std::uint64_t connections_accepted = 0;                  // Cumulative.
   std::uint64_t connections_refused = 0;                   // Cumulative.
   std::uint64_t connections_refused_clients = 0;           // Cumulative. Refusals due to the per-client limit.
+  bool degraded = false;                                   // Also true if `down` is.
+  bool down = false;
+  std::uint64_t under_replicated_blobs = 0;
+  std::optional<VoterNumbers> voters = std::nullopt;
+  std::optional<std::uint64_t> snapshot_age = std::nullopt;       // In seconds. Set if periodic snapshots are enabled.
+  std::map<std::string, std::int64_t> certificate_expiries = {};  // Seconds since 1970, by the certificate's use.
 };
 
 class ServerMetrics {

@@ -3,7 +3,15 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "io/wait.h"
+
 namespace hansa::node {
+namespace {
+
+constexpr io::Duration max_lease_wait = std::chrono::seconds(10);  // How long `forget` waits for a lease to expire.
+constexpr io::Duration lease_poll_interval = std::chrono::milliseconds(200);
+
+}  // namespace
 
 Result<std::unique_ptr<ClusterRuntime>> ClusterRuntime::open(Parts parts) {
   std::unique_ptr<ClusterRuntime> runtime(new ClusterRuntime(parts));
@@ -36,6 +44,11 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, io::TaskScope& scope) 
                                                  options);
   replication_->run(scope);
   heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock);
+  watch_ = std::make_unique<cluster::MemberWatch>(*members_, *heartbeats_, parts_.ports.log);
+  blob_counter_ = std::make_unique<cluster::BlobCounter>(parts_.catalog, parts_.ports.clock, [this] {
+    const MemberCount count = count_members();
+    return count.alive < count.all;
+  });
   relays_ = std::make_unique<cluster::Relays>(cluster::Relays::Ports{.peers = *parts_.ports.peers,
                                                                      .replication = *replication_,
                                                                      .heartbeats = *heartbeats_,
@@ -109,6 +122,8 @@ void ClusterRuntime::run(io::TaskScope& scope) {
   driver_->run(scope);
   replicator_->run(scope);
   heartbeats_->run(scope);
+  watch_->run(scope);
+  blob_counter_->run(scope);
   if (traffic_) traffic_->run(scope);
   scope.spawn("expire relays", relays_->expire_loop());
   scope.spawn("compare views", exchange_->compare_loop());
@@ -162,7 +177,10 @@ std::vector<cluster::TrafficHistory::Sample> ClusterRuntime::others() const {
 
 ClusterRuntime::MemberCount ClusterRuntime::count_members() const {
   const auto members = members_->members();
-  const auto alive = std::ranges::count_if(members, [](const auto& member) { return member.alive; });
+  const bool reachable = parts_.store.health().reachable;
+  const auto alive = std::ranges::count_if(members, [&](const auto& member) {
+    return cluster::is_alive(member.alive, watch_->responds(member.id), reachable);
+  });
   return {.all = members.size(), .alive = static_cast<std::size_t>(alive)};
 }
 
@@ -172,13 +190,20 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   const auto health = parts_.store.health();
   HANSA_TRY(auto view, parts_.catalog.snapshot());
   HANSA_TRY(auto input, cluster::status_input(view, parts_.options.cluster->cluster, parts_.identity.node));
+  for (auto& member : input.members) {
+    member.silent = !watch_->responds(member.state.id);
+    member.state.alive = cluster::is_alive(member.state.alive, !member.silent, health.reachable);
+  }
+  input.metadata_writable = health.reachable && !health.out_of_space;
+  input.referenced_blobs = blob_counter_->count();
   if (parts_.options.cluster->voters) {
     auto summary = parts_.options.cluster->voters();
     input.voters = std::move(summary.json);
     input.needed_voters = std::move(summary.needed);
     input.also_degraded = std::move(summary.degraded);
   }
-  if (!health.reachable) input.also_degraded.emplace_back("this member cannot reach the metadata store");
+  if (!health.reachable)
+    input.also_degraded.emplace_back("this member cannot reach the metadata store, or etcd has no quorum");
   if (!health.alarm.empty()) input.also_degraded.push_back("the metadata store has an active alarm: " + health.alarm);
   if (health.out_of_space)
     input.also_degraded.emplace_back("the metadata store is nearly full, so pushes are rejected");
@@ -204,27 +229,31 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   return input;
 }
 
-io::Task<Result<std::string>> ClusterRuntime::status() {
-  HANSA_CO_TRY(const auto input, collect_status());
-  co_return cluster::status_json(input);
+Result<cluster::MemberNames> ClusterRuntime::member_names() {
+  HANSA_TRY(auto view, parts_.catalog.snapshot());
+  HANSA_TRY(const auto nodes, view.nodes());
+  cluster::MemberNames names;
+  for (const auto& node : nodes) names.add(node.id, node.record);
+  return names;
 }
 
 io::Task<Result<std::string>> ClusterRuntime::may_stop(std::string id) {
   if (id.empty()) id = parts_.identity.node;
-  HANSA_CO_CHECK(co_await parts_.catalog.barrier());
   HANSA_CO_TRY(const auto input, collect_status());
   HANSA_CO_TRY(auto view, parts_.catalog.snapshot());
   HANSA_CO_TRY(const auto node, view.node(id));
   auto answer = cluster::may_stop(id, input);
   if (node && node->record.drained && !input.needed_voters.contains(id))
     answer = {.may = true, .reason = "it was drained and has left the cluster"};
-  const nlohmann::json out = {{"id", id}, {"may_stop", answer.may}, {"reason", answer.reason}};
+  const nlohmann::json out = {{"id", id},
+                              {"name", input.names.of(id)},
+                              {"may_stop", answer.may},
+                              {"reason", input.names.in_text(answer.reason)}};
   // The id is operator input and may not be valid UTF-8.
   co_return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 io::Task<Result<std::string>> ClusterRuntime::drain(std::string id) {
-  HANSA_CO_CHECK(co_await parts_.catalog.barrier());
   {
     HANSA_CO_TRY(const auto input, collect_status());
     auto answer = cluster::may_drain(id, input);
@@ -244,25 +273,39 @@ io::Task<Result<std::string>> ClusterRuntime::undrain(std::string id) {
 }
 
 io::Task<Result<std::string>> ClusterRuntime::forget(std::string id) {
+  // The status shows a silent member as down, but its lease may last a few more seconds, for example after a restore.
+  const auto is_expiring = [&](const cluster::MemberState& member) {
+    return member.id.value() == id && member.alive && !watch_->responds(member.id);
+  };
+  for (io::Duration waited{}; waited < max_lease_wait; waited += lease_poll_interval) {
+    if (std::ranges::none_of(members_->members(), is_expiring)) break;
+    HANSA_CO_CHECK(co_await io::sleep_for(lease_poll_interval));
+  }
   catalog::Planner plan = [id](const catalog::Planning& planning) { return plan_forget(planning, id); };
   HANSA_CO_CHECK(co_await parts_.catalog.submit(std::move(plan)));
   co_return "removed member " + id + " from the cluster; if it starts again, it rejoins as a new member";
 }
 
-io::Task<Result<std::string>> ClusterRuntime::operation(std::string verb, std::string id) {
+io::Task<Result<std::string>> ClusterRuntime::operation(std::string verb, std::string member) {
   if (verb == "clear-alarm") {
     HANSA_CO_CHECK(co_await parts_.store.clear_alarm());
     co_return std::string("cleared the alarm on this node");
   }
-  if (verb == "may-stop") co_return co_await may_stop(std::move(id));
-  if (verb != "drain" && verb != "undrain" && verb != "forget") {
+  if (verb != "may-stop" && verb != "drain" && verb != "undrain" && verb != "forget") {
     co_return make_error(ErrorCode::unsupported, Subject::request, "unknown cluster operation \"" + verb + "\"");
   }
-  if (id.empty())
-    co_return make_error(ErrorCode::invalid, Subject::request, "missing member id; usage: " + verb + " ID");
-  if (verb == "drain") co_return co_await drain(std::move(id));
-  if (verb == "undrain") co_return co_await undrain(std::move(id));
-  co_return co_await forget(std::move(id));
+  if (member.empty() && verb != "may-stop")
+    co_return make_error(ErrorCode::invalid, Subject::request, "missing member; usage: " + verb + " MEMBER");
+  HANSA_CO_CHECK(co_await parts_.catalog.barrier());
+  HANSA_CO_TRY(const auto names, member_names());
+  HANSA_CO_TRY(std::string id, names.resolve(member));
+  if (verb == "may-stop") co_return co_await may_stop(std::move(id));
+  auto change = verb == "drain" ? drain(id) : verb == "undrain" ? undrain(id) : forget(id);
+  auto answer = co_await std::move(change);
+  if (answer) co_return names.in_text(*answer);
+  Error error = std::move(answer).error();
+  error.message = names.in_text(error.message);
+  co_return error;
 }
 
 }  // namespace hansa::node

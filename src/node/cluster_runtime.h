@@ -4,7 +4,7 @@
 //
 //   open() -> register_node() -> attach_blobs() -> serve() -> run() ... end()
 //
-// Thread safety: use it on the node's executor. status() and operation() may be called from any executor.
+// Thread safety: use it on the node's executor. collect_status() and operation() may be called from any executor.
 #pragma once
 
 #include <atomic>
@@ -14,9 +14,11 @@
 #include <string>
 
 #include "cluster/membership/member_driver.h"
+#include "cluster/membership/member_watch.h"
 #include "cluster/membership/members.h"
 #include "cluster/replication/blob_replication.h"
 #include "cluster/replication/replicator.h"
+#include "cluster/status/blob_counter.h"
 #include "cluster/status/status.h"
 #include "jobs/task_leader.h"
 #include "maintenance/maintenance.h"
@@ -81,15 +83,15 @@ class ClusterRuntime {
   std::uint64_t redirects() const { return redirect_selector_ ? redirect_selector_->redirects() : 0; }
   std::uint64_t view_differences() const { return exchange_ ? exchange_->differences() : 0; }
   bool displaced() const { return driver_->displaced(); }
-  io::Task<Result<std::string>> status();
-  io::Task<Result<std::string>> operation(std::string verb, std::string id);
+  Result<cluster::StatusInput> collect_status();
+  io::Task<Result<std::string>> operation(std::string verb, std::string member);
 
  private:
   explicit ClusterRuntime(Parts parts) : parts_(parts), layout_task_(parts.store, parts.catalog, "layout") {}
   catalog::AliveRecord load();
   std::optional<std::string> address_of(const io::NodeId& id) const;
   std::vector<cluster::TrafficHistory::Sample> others() const;
-  Result<cluster::StatusInput> collect_status();
+  Result<cluster::MemberNames> member_names();
   io::Task<Result<std::string>> may_stop(std::string id);
   io::Task<Result<std::string>> drain(std::string id);
   io::Task<Result<std::string>> undrain(std::string id);
@@ -101,6 +103,8 @@ class ClusterRuntime {
   std::unique_ptr<cluster::MemberDriver> driver_;
   std::unique_ptr<cluster::BlobReplication> replication_;
   std::unique_ptr<cluster::HeartbeatMonitor> heartbeats_;
+  std::unique_ptr<cluster::MemberWatch> watch_;
+  std::unique_ptr<cluster::BlobCounter> blob_counter_;
   std::unique_ptr<cluster::Relays> relays_;
   std::unique_ptr<cluster::RedirectSelector> redirect_selector_;
   std::unique_ptr<cluster::Replicator> replicator_;

@@ -22,6 +22,7 @@
 #include "catalog/catalog.h"
 #include "cluster/replication/replicator.h"
 #include "cluster/routing/route.h"
+#include "cluster/status/health.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/executor.h"
@@ -155,11 +156,17 @@ struct Status {
   std::optional<meta::etcd::StoreHealth> metadata;  // Set on cluster members.
   std::uint64_t view_differences = 0;               // Differences found between this node's view and a peer's.
   std::uint64_t members = 1;                        // Members that have not left, including this one.
-  std::uint64_t members_alive = 1;
-  std::uint64_t redirects = 0;          // Clients redirected to other members.
-  cluster::ReplicationProgress repair;  // Meaningful on cluster members.
-  std::uint64_t fetched_blobs = 0;      // Blobs fetched from other members.
+  std::uint64_t members_alive = 1;                  // See cluster::is_alive().
+  std::uint64_t redirects = 0;                      // Clients redirected to other members.
+  cluster::ReplicationProgress repair;              // Meaningful on cluster members.
+  std::uint64_t fetched_blobs = 0;                  // Blobs fetched from other members.
   std::uint64_t fetched_bytes = 0;
+};
+
+// The parts of the cluster status that the metrics show.
+struct HealthSummary {
+  cluster::Health health = cluster::Health::down;
+  std::uint64_t under_replicated_blobs = 0;
 };
 
 class Node {
@@ -190,6 +197,8 @@ class Node {
   // Returns the status of the cluster as JSON (cluster/status/status.h). A single node reports itself as the only
   // member.
   virtual io::Task<Result<std::string>> cluster_status() = 0;
+  // Assesses the cluster like cluster_status(). A node that cannot read its view reports that it is down.
+  virtual HealthSummary health() = 0;
   // Return the store and the catalog for components outside the node, such as the etcd supervisor. They are valid until
   // stop().
   virtual meta::MetadataStore& metadata() = 0;
@@ -197,7 +206,7 @@ class Node {
   // Updates the etcd endpoints (etcd::Store::set_endpoints). Does nothing on a single node.
   virtual void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) = 0;
   // Runs "drain ID", "undrain ID", "forget ID", "may-stop [ID]" or "clear-alarm". Returns a message for the operator,
-  // or JSON for "may-stop".
+  // or JSON for "may-stop". ID may also be a member's name (cluster/membership/member_names.h).
   virtual io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) = 0;
   // Runs one garbage collection cycle now, in addition to the periodic ones.
   virtual io::Task<Result<void>> collect() = 0;

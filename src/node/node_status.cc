@@ -4,10 +4,10 @@
 
 namespace hansa::node {
 
-io::Task<Result<std::string>> RealNode::cluster_status() {
-  if (cluster_) co_return co_await cluster_->status();
-  HANSA_CO_TRY(auto view, catalog_->snapshot());
-  HANSA_CO_TRY(auto input, cluster::status_input(view, "", identity_.node));
+Result<cluster::StatusInput> RealNode::collect_status() {
+  if (cluster_) return cluster_->collect_status();
+  HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(auto input, cluster::status_input(view, "", identity_.node));
   // A single node does not publish its load in a liveness record, so add the local values.
   const Status now = status();
   for (auto& member : input.members) {
@@ -19,7 +19,22 @@ io::Task<Result<std::string>> RealNode::cluster_status() {
     member.state.load.received = ports_.traffic->received();
   }
   if (traffic_) input.history = traffic_->show();
+  if (now.missing_blobs > 0) {
+    input.also_degraded.push_back("the last scrub found " + std::to_string(now.missing_blobs) +
+                                  " referenced blobs missing; `hansa scrub` lists them");
+  }
+  return input;
+}
+
+io::Task<Result<std::string>> RealNode::cluster_status() {
+  HANSA_CO_TRY(const auto input, collect_status());
   co_return cluster::status_json(input);
+}
+
+HealthSummary RealNode::health() {
+  const auto input = collect_status();
+  if (!input) return {};
+  return {.health = cluster::health_of(*input), .under_replicated_blobs = cluster::under_replicated_blobs(*input)};
 }
 
 Status RealNode::status() {

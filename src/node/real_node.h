@@ -53,6 +53,7 @@ class RealNode final : public Node {
   }
   io::Task<Result<std::uint64_t>> back_up(std::string directory) override;
   io::Task<Result<std::string>> cluster_status() override;
+  HealthSummary health() override;
   meta::MetadataStore& metadata() override { return store(); }
   catalog::Catalog& catalog() override { return *catalog_; }
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
@@ -61,6 +62,7 @@ class RealNode final : public Node {
   io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) override;
 
  private:
+  Result<cluster::StatusInput> collect_status();
   Result<void> open_root();
   Result<void> open_metadata();
   Result<void> open_etcd_store();

@@ -150,7 +150,8 @@ Result<void> add_names(X509* certificate, const CertificateSubject& subject) {
 io::WallTime wall_of(const ASN1_TIME* time) {
   std::tm parts{};
   ASN1_TIME_to_tm(time, &parts);
-  const std::chrono::sys_days day = std::chrono::year(parts.tm_year + 1900) /
+  constexpr int last_year = 2261;  // WallTime ends in 2262, but certificates without an expiry use the year 9999.
+  const std::chrono::sys_days day = std::chrono::year(std::min(parts.tm_year + 1900, last_year)) /
                                     std::chrono::month(static_cast<unsigned>(parts.tm_mon + 1)) /
                                     std::chrono::day(static_cast<unsigned>(parts.tm_mday));
   return day + std::chrono::hours(parts.tm_hour) + std::chrono::minutes(parts.tm_min) +

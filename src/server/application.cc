@@ -22,6 +22,7 @@
 #include "server/auth_settings.h"
 #include "server/close_scope.h"
 #include "server/data_directory.h"
+#include "server/node_numbers.h"
 #include "server/service_manager.h"
 #include "server/start_pages.h"
 #include "server/version.h"
@@ -127,7 +128,7 @@ node::Options node_options(const config::Config& config) {
 }
 
 Application::Application(config::Config config, io::Clock& clock, ServerLog& log, std::string join)
-    : config_(std::move(config)), clock_(clock), log_(log), join_(std::move(join)) {}
+    : config_(std::move(config)), clock_(clock), log_(log), join_(std::move(join)), startup_(clock) {}
 
 Application::~Application() {
   stop();
@@ -150,15 +151,39 @@ Result<void> Application::start() {
   limits_ = find_limits(config_.http.limits, member && *member, log_);
   HANSA_TRY(auto settings, auth_settings(config_, log_));
   loops_ = std::make_unique<io::asio::EventLoops>();
+  HANSA_CHECK(check_reserved_names(config_.storage.root));
+  HANSA_CHECK(answer_during_startup());
   HANSA_CHECK(start_node());
   authenticator_ = std::make_unique<auth::BasicAuthenticator>(clock_, *random_, std::move(settings), node_->secret());
+  startup_.set_activity("importing the OCI layouts in its data directory");
   HANSA_CHECK(import_layouts());
+  HANSA_CHECK(open_admin_socket());
+  serve_api();
+  return {};
+}
+
+// Opens the listener and the admin socket, which explain what the start is waiting for.
+Result<void> Application::answer_during_startup() {
+  const std::string& root = config_.storage.root;
+  // The lock keeps a second server from replacing the socket of the first. The node reports any other problem with the
+  // directory, and takes the lock again.
+  const auto made = disk_->make_directories(root);
+  const auto lock = disk_->lock(root);
+  if (!lock && lock.error().code == ErrorCode::conflict) return explain_start(lock.error(), root);
   HANSA_CHECK(listen());
-  return open_admin_socket();
+  if (!made || !lock) return {};
+  auto socket = admin::AdminSocket::open(root);
+  if (!socket) return {};  // open_admin_socket() tries again and logs the error.
+  admin_socket_ = *std::move(socket);
+  admin_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
+  loops_->executor(0).post([this] {
+    admin_scope_->spawn("starting",
+                        admin::answer_while_starting(*admin_socket_, [this] { return startup_.explanation(); }));
+  });
+  return {};
 }
 
 Result<void> Application::start_node() {
-  HANSA_CHECK(check_reserved_names(config_.storage.root));
   if (const auto user = foreign_owner(config_.storage.root); !user.empty()) {
     log_.warn("running as root on another user's data directory; that user will not be able to read new files",
               {{"path", config_.storage.root}, {"user", user}});
@@ -178,9 +203,18 @@ Result<void> Application::start_node() {
   const auto stop = [this] { return should_abort_start(); };
   HANSA_TRY(const bool member, is_member(*disk_, config_, join_));
   if (member) {
-    const ClusterEnvironment environment{
-        .disk = *disk_, .clock = clock_, .random = *random_, .loops = *loops_, .log = log_, .traffic = traffic_};
+    const ClusterEnvironment environment{.disk = *disk_,
+                                         .clock = clock_,
+                                         .random = *random_,
+                                         .loops = *loops_,
+                                         .log = log_,
+                                         .traffic = traffic_,
+                                         .certificates = certificates_};
+    const bool joining = !join_.empty() && !disk_->info(pki::cluster_paths(config_.storage.root).state);
+    const std::string quorum = "waiting for the metadata from etcd, which needs a quorum of its voters";
+    startup_.set_activity(joining ? "waiting for the member in the join URL to admit it" : quorum);
     HANSA_TRY(cluster_, ClusterBootstrap::open(environment, config_, join_, stop));
+    startup_.set_activity(quorum);
     cluster_->provide_ports(ports);
     options.cluster = cluster_->options();
   }
@@ -218,7 +252,7 @@ Result<void> Application::import_layouts() {
   return importer::import_at_start(node_->registry(), loops_->executor(0), options, log_);
 }
 
-Result<void> Application::listen() {
+void Application::serve_api() {
   metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
       .version = std::string(version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
@@ -235,6 +269,11 @@ Result<void> Application::listen() {
                                      .external_url = config_.http.external_url},
                          .cluster = [this] { return node_->cluster_status(); },
                          .audit = audit_.get()};
+  ready_ = true;
+  startup_.finish(api::make_handler(std::move(services), api::distribution::routes()));
+}
+
+Result<void> Application::listen() {
   http::ServerOptions options;
   // As in zot, "0.0.0.0" includes all IPv6 addresses.
   options.address = config_.http.address == "0.0.0.0" ? "" : config_.http.address;
@@ -246,14 +285,27 @@ Result<void> Application::listen() {
   options.limits.connections_per_client = limits_.limits.connections_per_client;
   options.limits.files = limits_.connection_files;
   options.traffic = &traffic_;
-  http::Handler handler = api::make_handler(std::move(services), api::distribution::routes());
+  http::Handler handler = [this](http::Request& request) { return startup_.handle(request); };
   HANSA_TRY(server_, http::listen(*loops_, std::move(options), std::move(handler), log_));
   listening_ = server_.get();
-  ready_ = true;
+  record_certificates();
   return {};
 }
 
+void Application::record_certificates() {
+  if (!config_.http.tls) return;
+  certificates_.record("http", config_.http.tls->certificate);
+  certificates_.record("http_client_ca", config_.http.tls->client_ca);
+}
+
+void Application::close_admin_socket() {
+  if (admin_scope_) close_and_wait(loops_->executor(0), *admin_scope_);
+  admin_scope_.reset();
+  admin_socket_.reset();
+}
+
 Result<void> Application::open_admin_socket() {
+  close_admin_socket();  // The socket of the startup was opened before the node held the lock.
   admin_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
   admin_services_ = std::make_unique<admin::AdminServices>(admin::AdminServices{
       .node = *node_, .clock = clock_, .log = log_, .cluster = [this](std::string verb, std::string argument) {
@@ -270,44 +322,9 @@ Result<void> Application::open_admin_socket() {
 }
 
 metrics::NodeNumbers Application::numbers() {
-  const node::Status status = node_->status();
-  metrics::NodeNumbers out{.ready = status.ready,
-                           .uploads = status.uploads,
-                           .uploads_refused = status.refused_uploads.all,
-                           .uploads_refused_clients = status.refused_uploads.per_client,
-                           .repositories = status.repositories,
-                           .manifests = status.manifests,
-                           .swept_blobs = status.swept_blobs,
-                           .expired_tags = status.expired_tags,
-                           .corrupt_blobs = status.corrupt_blobs,
-                           .scrubbed_bytes = status.scrubbed_bytes,
-                           .since_scrub = static_cast<std::uint64_t>(
-                               std::chrono::duration_cast<std::chrono::seconds>(status.since_scrub).count()),
-                           .disk_total = status.disk_total,
-                           .disk_available = status.disk_available,
-                           .members = status.members,
-                           .members_alive = status.members_alive,
-                           .redirects = status.redirects};
-  out.replication = {.missing = status.missing_blobs + status.repair.pending + status.repair.exceptions,
-                     .missing_bytes = status.repair.bytes,
-                     .exceptions = status.repair.exceptions,
-                     .backfilled = status.repair.backfilled_blobs,
-                     .backfilled_bytes = status.repair.backfilled_bytes,
-                     .fetched = status.fetched_blobs,
-                     .fetched_bytes = status.fetched_bytes};
-  if (status.metadata) {
-    const auto& store = *status.metadata;
-    out.metadata = metrics::MetadataNumbers{.reachable = store.reachable,
-                                            .alarm = !store.alarm.empty(),
-                                            .view_lag = store.target - std::min(store.target, store.applied),
-                                            .barriers = store.barriers,
-                                            .engine_reads = store.barrier_reads,
-                                            .commits = store.commits,
-                                            .unknown_commits = store.unknown,
-                                            .resyncs = store.resyncs,
-                                            .view_differences = status.view_differences,
-                                            .size = store.db_size};
-  }
+  metrics::NodeNumbers out = node_numbers(*node_);
+  out.certificate_expiries = certificates_.all();
+  if (cluster_) cluster_->add_numbers(out);
   if (const http::Server* server = listening_.load()) {
     const auto counters = server->counters();
     out.connections = counters.connections;
@@ -361,7 +378,9 @@ void Application::reload() {
   }
   if (config_.http.tls) {
     const auto reloaded = server_->reload_tls();
-    if (!reloaded) {
+    if (reloaded) {
+      record_certificates();
+    } else {
       all_read = false;
       log_.error("failed to reload the TLS certificate; keeping the previous one",
                  {{"error", reloaded.error().message}});
@@ -467,11 +486,10 @@ void Application::begin_shutdown() {
 void Application::stop() {
   ready_ = false;
   if (node_) node_->begin_shutdown();  // Makes the other members stop redirecting clients to this node.
+  startup_.abandon();
   if (server_) server_->stop();
   listening_ = nullptr;
-  admin_socket_.reset();
-  if (admin_scope_) close_and_wait(loops_->executor(0), *admin_scope_);
-  admin_scope_.reset();
+  close_admin_socket();
   if (cluster_) cluster_->stop_listening();
   if (node_) io::asio::run_and_wait(loops_->executor(0), stop_node(node_.get()));
   if (cluster_) cluster_->close_peers();

@@ -1,9 +1,9 @@
 // Application is one running registry process. It owns the real I/O ports, the node, the HTTP listener and the admin
 // socket.
 //
-// start() brings the components up in order. run() serves until SIGINT or SIGTERM. After SIGTERM a cluster member keeps
-// serving for cluster.stopDelay while /readyz fails. stop() lets running requests finish and shuts the components down
-// in reverse order.
+// start() opens the listener, which answers health checks at once, and brings the components up in order. run() serves
+// until SIGINT or SIGTERM. After SIGTERM a cluster member keeps serving for cluster.stopDelay while /readyz fails.
+// stop() lets running requests finish and shuts the components down in reverse order.
 //
 // SIGHUP, or a change to the configuration, certificate, key or password file, reloads these files. An invalid file is
 // logged and the previous settings stay in effect.
@@ -17,6 +17,7 @@
 #include <string>
 
 #include "admin/admin_socket.h"
+#include "api/startup.h"
 #include "auth/basic_authenticator.h"
 #include "config/config.h"
 #include "http/server/server.h"
@@ -26,6 +27,7 @@
 #include "io/traffic.h"
 #include "metrics/server_metrics.h"
 #include "node/node.h"
+#include "server/certificate_expiries.h"
 #include "server/cluster_bootstrap.h"
 #include "server/log.h"
 #include "server/open_files.h"
@@ -54,11 +56,15 @@ class Application {
   const config::Config& config() const { return config_; }
 
  private:
+  Result<void> answer_during_startup();
   Result<void> start_node();
   bool should_abort_start();
   Result<void> import_layouts();
   Result<void> listen();
+  void serve_api();
+  void record_certificates();
   Result<void> open_admin_socket();
+  void close_admin_socket();
   metrics::NodeNumbers numbers();
   void begin_shutdown();
   void notify(std::string_view state);  // Sends `state` to the service manager and logs a failure.
@@ -78,6 +84,8 @@ class Application {
   io::Traffic traffic_;
   std::unique_ptr<io::asio::EventLoops> loops_;
   std::string join_;
+  api::Startup startup_;
+  CertificateExpiries certificates_;
   std::unique_ptr<ClusterBootstrap> cluster_;  // Null on a single node.
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<auth::BasicAuthenticator> authenticator_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "blob/disk/headroom.h"
-#include "config/units.h"
 #include "crypto/mac.h"
 #include "io/wait.h"
 #include "managed_etcd/backup.h"
@@ -47,23 +46,6 @@ node::VoterSummary voter_status_of(const managed_etcd::ManagedEtcd& supervisor) 
   return word;
 }
 
-// Returns the settings that must be equal on all members. The cluster status reports differences.
-std::map<std::string, std::string> rules_of(const config::Config& config) {
-  const auto fingerprint = [](const std::string& text) {
-    constexpr std::size_t shown = 16;  // Hexadecimal digits, enough to distinguish two values.
-    return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text)).hex().substr(0, shown);
-  };
-  const std::string access = config.http.policy ? config.http.policy->canonical() : "everyone may do everything";
-  std::map<std::string, std::string> rules = {
-      {"storage.gc", config.storage.gc ? "true" : "false"},
-      {"storage.gcDelay", config::format_duration(config.storage.gc_delay)},
-      {"storage.retention", fingerprint(config.storage.retention.canonical)},
-      {"storage.gcInterval", config::format_duration(config.storage.gc_interval)},
-      {"http.accessControl", fingerprint(access)}};
-  if (!config.cluster.etcd) rules.emplace(managed_etcd::voters_rule, std::to_string(config.cluster.managed.voters));
-  return rules;
-}
-
 Error not_a_member(const std::string& root) {
   return make_error(ErrorCode::invalid, Subject::config,
                     "this machine is not in a cluster yet (" + root +
@@ -80,37 +62,9 @@ Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::
   return false;
 }
 
-managed_etcd::EtcdSettings etcd_settings(const config::Config& config, const std::string& node) {
-  const auto paths = pki::cluster_paths(config.storage.root);
-  const auto& managed = config.cluster.managed;
-  const auto peer = config::parse_host_port(config.cluster.peer);
-  managed_etcd::EtcdSettings out;
-  out.binary = managed.binary;
-  out.data_dir = managed.data_dir.empty() ? config.storage.root + "/etcd" : managed.data_dir;
-  out.name = node;
-  out.host = peer ? peer->host : "localhost";
-  out.listen = config.cluster.listen;
-  out.client_port = managed.client_port;
-  out.peer_port = managed.peer_port;
-  out.ca = paths.ca;
-  out.certificate = paths.certificate;
-  out.key = paths.key;
-  out.quota = managed.quota;
-  return out;
-}
-
-std::vector<std::string> hosts_of(const config::Config& config) {
-  std::vector<std::string> out{"localhost", "127.0.0.1"};
-  const auto peer = config::parse_host_port(config.cluster.peer);
-  std::string host = peer ? peer->host : "";
-  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);  // Strip the brackets of an IPv6 address.
-  if (!host.empty() && std::ranges::find(out, host) == out.end()) out.push_back(host);
-  return out;
-}
-
 // The rules are copied here because a reload changes the configuration's policy while other threads read them.
 ClusterBootstrap::ClusterBootstrap(ClusterEnvironment environment, const config::Config& config)
-    : env_(environment), config_(config), rules_(rules_of(config)) {}
+    : env_(environment), config_(config), rules_(rules_of(config)), last_snapshot_(environment.clock.wall()) {}
 
 Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironment environment,
                                                                  const config::Config& config, const std::string& join,
@@ -139,6 +93,7 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
   HANSA_CHECK(parts->open_metadata(stop));
   parts->loaded_ = parts->certificate_fingerprints();
   HANSA_CHECK(parts->open_peers());
+  record_cluster_certificates(environment.certificates, config, parts->directory_ && parts->directory_->managed);
   return parts;
 }
 
@@ -207,7 +162,7 @@ Result<void> ClusterBootstrap::open_metadata(const std::function<bool()>& stop) 
   options.voters = config_.cluster.managed.voters;
   options.endpoints = directory_->endpoints;
   options.snapshot_interval = config_.cluster.managed.snapshot_interval;
-  options.snapshot_directory = pki::cluster_paths(config_.storage.root).directory + "/snapshots";
+  options.snapshot_directory = snapshot_directory(config_);
   const blob::disk::Headroom headroom(env_.disk, config_.storage.root, node::managed_etcd_headroom);
   options.check_space = [headroom](std::uint64_t bytes) { return headroom.check(bytes); };
   HANSA_CHECK(renew_certificate_if_needed());
@@ -415,6 +370,16 @@ io::Task<Result<std::string>> ClusterBootstrap::backup(std::string file) {
       std::to_string(info.size) + " bytes); the backup does not contain blobs";
 }
 
+void ClusterBootstrap::add_numbers(metrics::NodeNumbers& numbers) const {
+  if (!etcd_) return;
+  if (const auto count = etcd_->voter_count()) {
+    numbers.voters = {.wanted = count->wanted, .present = count->present, .responding = count->responding};
+  }
+  if (config_.cluster.managed.snapshot_interval == io::Duration::zero()) return;
+  const io::Duration age = std::max(env_.clock.wall() - last_snapshot_.load(), io::Duration::zero());
+  numbers.snapshot_age = static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::seconds>(age).count());
+}
+
 // Returns the concatenated hashes of the peer and etcd certificate files. An unreadable file counts as empty.
 std::string ClusterBootstrap::certificate_fingerprints() const {
   std::vector<std::string> files;
@@ -440,6 +405,7 @@ std::string ClusterBootstrap::certificate_fingerprints() const {
 // Saves the etcd endpoints for the next start, renews this member's certificate when it is due, and reloads certificate
 // files that have changed. refresh_loop() retries after a failure.
 Result<void> ClusterBootstrap::refresh() {
+  if (const auto taken = managed_etcd::newest_snapshot(env_.disk, snapshot_directory(config_))) last_snapshot_ = *taken;
   if (directory_ && directory_->managed) {
     HANSA_CHECK(save_endpoints());
     HANSA_CHECK(renew_certificate_if_needed());
@@ -455,6 +421,7 @@ Result<void> ClusterBootstrap::refresh() {
     node_->set_metadata_endpoints(options().endpoints);
   }
   loaded_ = std::move(now);
+  record_cluster_certificates(env_.certificates, config_, directory_ && directory_->managed);
   env_.log.info("reloaded the cluster certificates", {});
   return {};
 }

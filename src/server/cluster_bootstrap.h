@@ -8,7 +8,7 @@
 // - close_peers(), then stop the event loops;
 // - stop().
 //
-// Thread safety: call these on the main thread. join_url() and backup() are called from an event loop.
+// Thread safety: call these on the main thread. join_url(), backup() and add_numbers() are called from an event loop.
 #pragma once
 
 #include <atomic>
@@ -25,10 +25,13 @@
 #include "io/traffic.h"
 #include "managed_etcd/supervisor.h"
 #include "meta/etcd/grpc_channel.h"
+#include "metrics/server_metrics.h"
 #include "node/identity.h"
 #include "node/node.h"
 #include "peer/http_peers.h"
 #include "pki/cluster_directory.h"
+#include "server/certificate_expiries.h"
+#include "server/cluster_settings.h"
 
 namespace hansa::server {
 
@@ -41,16 +44,12 @@ struct ClusterEnvironment {
   io::asio::EventLoops& loops;
   Logger& log;
   io::Traffic& traffic;
+  CertificateExpiries& certificates;
 };
 
 // Returns whether this machine is a cluster member or is about to become one. Fails with ErrorCode::invalid if the
 // configuration has a "cluster" section but the machine has neither created nor joined a cluster.
 Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::string& join);
-
-// Returns the paths and addresses of this machine's managed etcd.
-managed_etcd::EtcdSettings etcd_settings(const config::Config& config, const std::string& node);
-// Returns the host names and addresses that this machine's certificate must cover.
-std::vector<std::string> hosts_of(const config::Config& config);
 
 class ClusterBootstrap {
  public:
@@ -73,6 +72,8 @@ class ClusterBootstrap {
   Result<std::string> join_url() const;
   // Writes a metadata backup to `file` and <file>.json, and returns a summary for the operator.
   io::Task<Result<std::string>> backup(std::string file);
+  // Adds the figures of the managed etcd, if there is one.
+  void add_numbers(metrics::NodeNumbers& numbers) const;
 
  private:
   ClusterBootstrap(ClusterEnvironment environment, const config::Config& config);
@@ -93,10 +94,11 @@ class ClusterBootstrap {
   const std::map<std::string, std::string> rules_;  // Startup values of the settings that all members must share.
   node::Identity identity_;
   std::optional<pki::ClusterDirectory> directory_;
-  Mutex directory_mutex_;                 // Protects directory_->endpoints, the only part that changes after open().
-  std::string loaded_;                    // certificate_fingerprints() of the certificates in use.
-  std::atomic<std::uint64_t> issue_ = 0;  // Incremented when the etcd client certificates change.
-  node::Node* node_ = nullptr;            // Set by run().
+  Mutex directory_mutex_;                    // Protects directory_->endpoints, the only part that changes after open().
+  std::string loaded_;                       // certificate_fingerprints() of the certificates in use.
+  std::atomic<std::uint64_t> issue_ = 0;     // Incremented when the etcd client certificates change.
+  node::Node* node_ = nullptr;               // Set by run().
+  std::atomic<io::WallTime> last_snapshot_;  // The start of this process if there is no snapshot.
   std::string secret_;
   std::unique_ptr<meta::etcd::GrpcRuntime> runtime_;
   std::unique_ptr<managed_etcd::ManagedEtcd> etcd_;

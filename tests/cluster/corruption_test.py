@@ -55,7 +55,7 @@ class ReplicaFiles:
             self.assertEqual(ht.sha256(self.files(node, digest)[0].read_bytes()), digest)
 
         def covers_everything():
-            status = json.loads(self.cluster.hansa('cluster', 'status', '--json', node.config).stdout)
+            status = json.loads(self.cluster.hansa('cluster', 'status', '--json', node.config, check=False).stdout)
             watermark = next(member['watermark'] for member in status['members'] if member['id'] == node.id)
             return watermark and watermark['full'] and watermark['exceptions'] == 0
         self.cluster.wait(covers_everything, 30, "the node's watermark covers every blob")

@@ -5,6 +5,7 @@ import re
 import socket
 
 import cluster_testing as ct
+import continuous_pushes as pushes
 import hansa_testing as ht
 
 
@@ -51,15 +52,16 @@ class ThreeMembers(ct.SharedCluster):
 
     def test_status_lists_the_members(self):
         for node in self.cluster.nodes:
-            text = self.cluster.hansa('cluster', 'status', node.config).stdout
+            self.cluster.wait(lambda n=node: self.cluster.tool.sees_all(n), 30, 'the node sees all members')
+            text = self.cluster.hansa('cluster', 'status', node.config, check=False).stdout
             for other in self.cluster.nodes:
                 self.assertIn(other.id, text)
-            status = json.loads(self.cluster.hansa('cluster', 'status', '--json', node.config).stdout)
+            status = pushes.status(self.cluster, node)
             self.assertEqual(sorted(m['id'] for m in status['members']), sorted(n.id for n in self.cluster.nodes))
             self.assertTrue(all(m['alive'] and m['state'] == 'active' and m['in_layout'] for m in status['members']))
 
     def test_members_report_the_same_cluster_and_a_differing_setting_as_drift(self):
-        seen = [json.loads(self.cluster.hansa('cluster', 'status', '--json', n.config).stdout) for n in self.cluster.nodes]
+        seen = [pushes.status(self.cluster, n) for n in self.cluster.nodes]
         self.assertEqual(len({status['cluster'] for status in seen}), 1)
         self.assertTrue(seen[0]['cluster'])
         self.assertEqual([status['drift'] for status in seen], [[], [], []])
@@ -69,9 +71,11 @@ class ThreeMembers(ct.SharedCluster):
         config['storage']['gcDelay'] = '2h'
         try:
             self.restart_with(node, json.dumps(config))
-            drift = json.loads(self.cluster.hansa('cluster', 'status', '--json', node.config).stdout)['drift']
+            drift = pushes.status(self.cluster, node)['drift']
             self.assertEqual([rule['rule'] for rule in drift], ['storage.gcDelay'])
-            self.assertIn('drift: storage.gcDelay', self.cluster.hansa('cluster', 'status', node.config).stdout)
+            done = self.cluster.hansa('cluster', 'status', node.config, check=False)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertRegex(done.stdout, f'drift: storage.gcDelay .*{node.name}')
         finally:
             self.restart_with(node, before)
 
@@ -100,11 +104,11 @@ class Leaving(ct.TestCase):
         cluster = self.cluster()
         one, two, three = cluster.nodes
         digest, blobs = ct.Node(three.url).push_image('leave/app', 'v1')
-        cluster.hansa('cluster', 'drain', three.id, one.config)
+        cluster.hansa('cluster', 'drain', three.name, one.config)
         cluster.wait(lambda: all(m['id'] != three.id or m['state'] == 'gone' for m in one.members()), 90,
                      'the drained member is gone')
         cluster.wait(lambda: ct.tool.get(three.url + '/readyz')[0] == 503, 30, 'the drained member fails its readiness check')
-        cluster.hansa('cluster', 'may-stop', three.id, one.config)
+        cluster.hansa('cluster', 'may-stop', three.name, one.config)
         cluster.kill(3, etcd=bool(three.etcd_pid))
         reader = ct.Node(two.url, 30.0)
         self.assertEqual(reader.tag('leave/app', 'v1'), (digest, False))
@@ -115,7 +119,7 @@ class Leaving(ct.TestCase):
         self.assertNotEqual(done.returncode, 0, 'a live member must not be forgotten')
         with self.assertRaisesRegex(ct.tool.ClusterError, 'hansa cluster undrain', msg='a restart must not undo a drain'):
             cluster.start(3)
-        cluster.hansa('cluster', 'undrain', three.id, one.config)
+        cluster.hansa('cluster', 'undrain', three.name, one.config)
         cluster.start(3)
         cluster.wait(lambda: sum(m['in_layout'] for m in one.members()) == 3, 60, 'the node is a member again')
 

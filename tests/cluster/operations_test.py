@@ -210,7 +210,7 @@ class Drain(ct.TestCase):
         cluster.wait(lambda: not member(three)['alive'], 30, 'the third member is reported as down')
         refused = command('drain')
         self.assertNotEqual(refused.returncode, 0)
-        self.assertIn(three.id, refused.stderr)
+        self.assertIn(three.name, refused.stderr)
         cluster.start(3)
 
         def drain_started():  # the drain must start before the paused member's liveness lease expires
@@ -255,7 +255,8 @@ class AllMachinesLost(ct.TestCase):
         self.addCleanup(again.stop)
         again.tool.prepare(1)
         again.hansa('cluster', 'restore', copy, again.nodes[0].config)
-        again.tool.up(bootstrap=False)
+        again.start(1)  # the restored liveness leases of the former members have not expired yet
+        self.assertEqual([m['id'] for m in again.nodes[0].members() if m['alive']], [again.nodes[0].id])
         client = again.clients(30.0)[0]
         self.assertEqual(json.loads(client.expect(200, 'GET', '/v2/lost/app/tags/list').body)['tags'], ['v1'])
         self.assertEqual(client.tag('lost/gone', 'v1'), (None, False))

@@ -96,7 +96,9 @@ class ClusterPage(PageCase):
         for node in (one, two):
             self.browser.use(windows[node.number])
             self.wait_members(dead, f'the page of node {node.number} shows the dead member', LEASE_SECONDS)
-            self.assertIn(f'member {three.id} is down', self.text('#degraded'))
+            self.assertIn(f'member {three.name} is down', self.text('#degraded'))
+            self.assertEqual(self.browser.run(MEMBERS)[three.id], ['dead', 'unavailable'])
+            self.assertIn(f'{three.name} unavailable', self.text('#lacks'))
             self.assertEqual(self.text('#tile-members dd'), '2 of 3 alive')
         self.browser.use(windows[three.number])
         self.browser.wait('return document.body.dataset.state === "stale"', what='the page of the dead node is marked stale')
@@ -197,7 +199,7 @@ class FakeStatusPage(PageCase):
         status = copy.deepcopy(self.status)
         one = {**status['members'][0], 'alive': True, 'watermark': {'layout': 1, 'revision': 1, 'exceptions': 0,
                                                                 'exception_digests': [], 'full': True}}
-        status['members'] = [{**copy.deepcopy(one), 'id': f'n{i}', 'url': f'http://n{i}.example:5000'}
+        status['members'] = [{**copy.deepcopy(one), 'id': f'n{i}', 'name': f'n{i}', 'url': f'http://n{i}.example:5000'}
                              for i in range(1, count + 1)]
         status.update(self='n1', cluster='c', metadata={'reachable': True, 'version': '3.6.9'})
         return status
@@ -234,8 +236,8 @@ class FakeStatusPage(PageCase):
     def test_markup_and_scripts_in_the_status_are_shown_as_text(self):
         status = self.members(2)
         evil = '<img src=x onerror="document.title=1"><script>window.owned = 1</script>'
-        status['members'][1].update(id=evil, version=evil, role=evil, url='javascript:window.owned = 1', may_stop=False,
-                                    may_stop_reason=evil, watermark={'full': True, 'exceptions': 1, 'exception_digests': [evil]})
+        status['members'][1].update(id=evil, name=evil, version=evil, role=evil, url='javascript:window.owned = 1',
+                                    may_stop=False, may_stop_reason=evil, watermark={'full': True, 'exceptions': 1, 'exception_digests': [evil]})
         status['degraded'] = [evil]
         status['voters'] = {'members': [{'node': evil, 'member': evil}]}
         status['history'] = {'step_seconds': 5, 'members': [{'id': evil, 'sent': [1], 'received': [None]}]}

@@ -64,7 +64,7 @@ def check_all(test, cluster, pushers, when, before=None, repository_before='old/
 
 
 def status(cluster, node):
-    return json.loads(cluster.hansa('cluster', 'status', '--json', node.config).stdout)
+    return json.loads(cluster.hansa('cluster', 'status', '--json', node.config, check=False).stdout)
 
 
 def wait_full(cluster, count=None, seconds=180, node=None):

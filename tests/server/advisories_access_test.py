@@ -43,6 +43,7 @@ ROUTES = [
     ('GET', '/v2/_hansa/token', '/v2/_hansa/token', 'login'),
     ('GET', '/cluster', '/cluster', 'login'),
     ('GET', '/metrics', '/metrics', 'metrics'),
+    ('GET', '/', '/', 'nothing'),
     ('GET', '/livez', '/livez', 'nothing'),
     ('GET', '/readyz', '/readyz', 'nothing'),
     ('GET', '/startupz', '/startupz', 'nothing'),

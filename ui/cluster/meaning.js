@@ -29,11 +29,15 @@ export function durationText(seconds) {
 // A single node has no external metadata store and no replication watermark.
 export const isSingle = (status) => status.members.length === 1 && Object.keys(status.metadata ?? {}).length === 0;
 
+// Returns the name by which operators know a member, which is usually its host.
+export const nameOf = (status, id) => String(status.members.find((member) => member.id === id)?.name ?? id);
+
 export function contentOf(member, single) {
   if (single) return {kind: 'good', text: 'complete', detail: ''};
   const pending = count(member.repair?.pending);
   const missing = pending > 0 ? `${counted(pending, 'blob', 'blobs')} missing` : '';
   if (!member.in_layout) return {kind: 'quiet', text: 'none', detail: 'stores no replicas'};
+  if (!member.alive) return {kind: 'bad', text: 'unavailable', detail: 'the member is down'};
   if (!member.watermark) return {kind: 'warn', text: 'unknown', detail: 'no replication progress reported yet'};
   if (!member.watermark.full) return {kind: 'warn', text: 'backfilling', detail: missing};
   const lacks = count(member.watermark.exceptions);
@@ -74,7 +78,7 @@ export function pageOf(member) {
 export function repairText(member, single) {
   const repair = member.repair;
   const content = contentOf(member, single);
-  if (!repair || count(repair.pending) === 0) return [content.text, content.detail].filter(Boolean).join(': ');
+  if (!member.alive || count(repair?.pending) === 0) return [content.text, content.detail].filter(Boolean).join(': ');
   let text = `${counted(repair.pending, 'blob', 'blobs')} missing`;
   if (count(repair.pending_bytes) > 0) text += ` (${sizeText(repair.pending_bytes)})`;
   if (count(repair.fetched_bytes) > 0) text += `, ${sizeText(repair.fetched_bytes)} fetched since startup`;

@@ -2,7 +2,8 @@
 // the DOM only through textContent.
 import {makeChart, newest, topOf} from './chart.js';
 import {
-  contentOf, count, counted, isSingle, list, numberText, pageOf, ratesOf, rateText, repairText, sizeText, steps, sumOf,
+  contentOf, count, counted, isSingle, list, nameOf, numberText, pageOf, ratesOf, rateText, repairText, sizeText,
+  steps, sumOf,
 } from './meaning.js';
 
 const fullDisk = 0.9;
@@ -48,7 +49,7 @@ function showAlarms(status) {
   keyed(byId('degraded'), degraded, (text) => text, sentence, update);
   byId('drift').hidden = drift.length === 0;
   const rules = drift.map((one) => {
-    const groups = list(one.groups).map((group) => list(group).join(', '));
+    const groups = list(one.groups).map((group) => list(group).map((id) => nameOf(status, id)).join(', '));
     return `${one.rule}: ${groups.join('  |  ')}`;
   });
   keyed(byId('drift').querySelector('ul'), rules, (text) => text, sentence, update);
@@ -73,7 +74,7 @@ function showTiles(status, rates) {
   const pending = status.members.reduce((sum, member) => sum + count(member.repair?.pending), 0);
   const worst = ['bad', 'warn'].find((kind) => contents.some((content) => content.kind === kind)) ?? 'good';
   const copies = counted(count(status.layout?.write_copies), 'replica', 'replicas');
-  const complete = worst === 'good' ? 'complete' : 'incomplete';
+  const complete = worst === 'good' ? 'complete' : 'under-replicated';
   const text = pending > 0 ? `${counted(pending, 'blob', 'blobs')} missing` : complete;
   tile('tile-content', text, `each push is written to at least ${copies}`, worst);
   const series = [...rates.values()];
@@ -137,7 +138,8 @@ function updateDisk(row, member) {
 function updateRow(row, member, status, rates) {
   const single = isSingle(status);
   const page = pageOf(member);
-  setText(row.link, String(member.id));
+  setText(row.link, nameOf(status, member.id));
+  row.link.title = `id ${member.id}`;
   if (page && member.id !== status.self) row.link.href = page;
   else row.link.removeAttribute('href');
   row.self.hidden = member.id !== status.self;
@@ -171,7 +173,7 @@ function updateRow(row, member, status, rates) {
 }
 
 function showCharts(status, rates) {
-  const charts = [...rates].map(([id, own]) => ({key: `member ${id}`, name: id, ...own}));
+  const charts = [...rates].map(([id, own]) => ({key: `member ${id}`, id, name: nameOf(status, id), ...own}));
   const stepSeconds = count(status.history?.step_seconds);
   const top = topOf(charts.flatMap((chart) => [chart.sent, chart.received]));
   if (charts.length > 1) {
@@ -182,7 +184,7 @@ function showCharts(status, rates) {
   const minutes = Math.round((steps * stepSeconds) / 60);
   keyed(byId('charts'), charts, (chart) => chart.key, (chart) => {
     const made = makeChart(chart.key === 'total' ? 'total' : 'one');
-    made.figure.dataset.chart = chart.key === 'total' ? 'total' : chart.name;
+    made.figure.dataset.chart = chart.key === 'total' ? 'total' : chart.id;
     return {element: made.figure, update: made.update};
   }, (child, chart) => child.update({top, ...chart, steps, minutes}));
 }
@@ -201,15 +203,15 @@ function createReplicationItem() {
   return {element, name, text, progress, details, summary, digests};
 }
 
-function updateReplicationItem(child, member, single) {
-  setText(child.name, String(member.id));
+function updateReplicationItem(child, member, name, single) {
+  setText(child.name, name);
   setText(child.text, repairText(member, single));
   child.element.className = contentOf(member, single).kind;
   const pending = count(member.repair?.pending_bytes);
   const fetched = count(member.repair?.fetched_bytes);
   child.progress.hidden = pending === 0;
   child.progress.value = pending === 0 ? 0 : fetched / (fetched + pending);
-  child.progress.setAttribute('aria-label', `Replication progress of ${member.id}`);
+  child.progress.setAttribute('aria-label', `Replication progress of ${name}`);
   const digests = list(member.watermark?.exception_digests).map(String);
   const all = Math.max(count(member.watermark?.exceptions), digests.length);
   child.details.hidden = all === 0;
@@ -249,8 +251,8 @@ function showFacts(status) {
     element.append(...cells);
     return {element, cells};
   }, (child, voter) => {
-    setText(child.cells[0], String(voter.node || voter.member));
-    setText(child.cells[1], voter.learner ? 'learner' : 'voter');
+    setText(child.cells[0], String(voter.name || voter.node || voter.member));
+    setText(child.cells[1], voter.learner ? 'learner' : voter.leader ? 'voter, leader' : 'voter');
     setText(child.cells[2], voter.answers ? 'yes' : 'no');
     child.cells[2].className = voter.answers ? 'good' : 'bad';
     setText(child.cells[3], numberText(voter.applied));
@@ -262,13 +264,13 @@ export function show(status) {
   const single = isSingle(status);
   const name = status.cluster ? `Cluster ${String(status.cluster).slice(0, 12)}` : 'Cluster';
   setText(byId('title'), single ? 'Single node' : name);
-  setText(byId('seen-by'), `as seen by ${status.self}`);
+  setText(byId('seen-by'), `as seen by ${nameOf(status, status.self)}`);
   showAlarms(status);
   showTiles(status, rates);
   keyed(byId('members').tBodies[0], status.members, (member) => member.id, createRow,
     (row, member) => updateRow(row, member, status, rates));
   showCharts(status, rates);
   keyed(byId('lacks'), status.members, (member) => member.id, createReplicationItem,
-    (child, member) => updateReplicationItem(child, member, single));
+    (child, member) => updateReplicationItem(child, member, nameOf(status, member.id), single));
   showFacts(status);
 }

@@ -120,7 +120,8 @@ std::vector<std::string> degraded(const StatusInput& input) {
   for (const auto& member : input.members) {
     if (member.state.alive) continue;
     const std::string& address = member.state.record.addresses.peer;
-    out.push_back("member " + id_of(member) + " is down: its liveness lease has expired" +
+    out.push_back("member " + id_of(member) + " is down: " +
+                  (member.silent ? "it does not respond to heartbeats" : "its liveness lease has expired") +
                   (address.empty() ? "" : " (peer address " + address + ")"));
   }
   const std::size_t alive = serving(input).size();
@@ -133,7 +134,7 @@ std::vector<std::string> degraded(const StatusInput& input) {
     out.emplace_back("no redundancy for new blobs: fewer than two members are available to store replicas");
   }
   for (const auto& member : input.members) {
-    if (!cluster || !member.state.in_layout) continue;
+    if (!cluster || !member.state.in_layout || !member.state.alive) continue;
     if (!is_full(input, member)) {
       out.push_back("member " + id_of(member) + " is backfilling: it does not have every blob yet");
     } else if (!member.watermark->exceptions.empty()) {
@@ -143,6 +144,25 @@ std::vector<std::string> degraded(const StatusInput& input) {
   }
   out.insert(out.end(), input.also_degraded.begin(), input.also_degraded.end());
   return out;
+}
+
+Health health_of(const StatusInput& input) {
+  if (!input.metadata_writable || serving(input).size() < input.layout.write_copies) return Health::down;
+  return degraded(input).empty() && drift(input).empty() ? Health::healthy : Health::degraded;
+}
+
+std::string_view to_string(Health health) {
+  if (health == Health::healthy) return "healthy";
+  return health == Health::degraded ? "degraded" : "down";
+}
+
+std::uint64_t under_replicated_blobs(const StatusInput& input) {
+  std::uint64_t most = 0;
+  for (const auto& member : input.members) {
+    if (!member.state.in_layout) continue;
+    most = std::max(most, member.state.alive ? member.state.load.missing : input.referenced_blobs);
+  }
+  return most;
 }
 
 std::vector<Drift> drift(const StatusInput& input) {

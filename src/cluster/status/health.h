@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "catalog/plan/member_plan.h"
+#include "cluster/membership/member_names.h"
 #include "cluster/membership/membership.h"
 #include "cluster/status/traffic_history.h"
 
@@ -17,18 +18,22 @@ namespace hansa::cluster {
 struct MemberFigures {
   MemberState state;
   std::optional<catalog::ReplicationWatermark> watermark;  // Empty if the member has not published one yet.
+  bool silent = false;                                     // It does not respond to the reporting node's heartbeats.
 };
 
 struct StatusInput {
   std::string cluster;  // The name or nonce of the cluster. Empty for a single node.
   std::string self;     // The id of the reporting node.
   std::vector<MemberFigures> members;
+  MemberNames names;
   catalog::ClusterLayout layout;
   // The revision at which the layout was written.
   catalog::Revision layout_mod = 0;
   catalog::Revision newest = 0;            // The newest revision known to the reporting node.
   std::set<std::string> needed_voters;     // Nodes whose etcd voter is needed for a quorum. Empty if unknown.
   std::vector<std::string> also_degraded;  // Further problems to report, such as those of the metadata store.
+  bool metadata_writable = true;           // False if the metadata store has no quorum or no space.
+  std::uint64_t referenced_blobs = 0;      // Needed only while a member is down.
   std::string metadata = "{}";             // This and `voters` are JSON objects that status_json() includes.
   std::string voters = "{}";
   std::vector<TrafficHistory::Member> history;  // Recent traffic. Empty if traffic is not measured.
@@ -52,8 +57,27 @@ MayStop may_stop(std::string_view id, const StatusInput& input);
 // repeat the checks of plan_drain() in catalog/plan/member_plan.h.
 MayStop may_drain(std::string_view id, const StatusInput& input);
 
-// Returns one sentence for each problem of the cluster, or none if it is healthy.
+// Returns one sentence for each problem of the cluster, or none if it is healthy. Like the reasons above, the sentences
+// contain node ids, which MemberNames::in_text() turns into names.
 std::vector<std::string> degraded(const StatusInput& input);
+
+enum class Health : std::uint8_t {
+  healthy,
+  degraded,  // There is a problem or drift, but pushes and pulls work.
+  down,      // Pushes through the reporting node fail. Pulls may still work.
+};
+Health health_of(const StatusInput& input);
+std::string_view to_string(Health health);
+
+// Returns how many referenced blobs lack a replica on some member of the layout. That is all of them while such a
+// member is down. Otherwise it is the most that one member lacks, which is a lower bound.
+std::uint64_t under_replicated_blobs(const StatusInput& input);
+
+// Returns true if a member counts as alive. Leases do not expire or renew while the metadata store is unreachable, so
+// the heartbeats alone decide then.
+constexpr bool is_alive(bool has_lease, bool responds, bool store_reachable) {
+  return responds && (has_lease || !store_reachable);
+}
 
 // A setting that must be equal on all members but differs.
 struct Drift {

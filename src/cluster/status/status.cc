@@ -30,7 +30,7 @@ Json watermark_of(const StatusInput& input, const MemberFigures& member) {
     digests.push_back(digest.text());
   }
   json["exception_digests"] = std::move(digests);
-  json["full"] = is_full(input, member);
+  json["full"] = member.state.alive && is_full(input, member);
   return json;
 }
 
@@ -45,6 +45,7 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
   const MemberState& state = member.state;
   const MayStop stop = may_stop(state.id.value(), input);
   return {{"id", state.id.value()},
+          {"name", input.names.of(state.id.value())},
           {"url", state.record.addresses.client},
           {"peer", state.record.addresses.peer},
           {"role", state.record.role_name()},
@@ -61,9 +62,23 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
           {"applied", state.load.applied},
           {"lag", input.newest - std::min(input.newest, state.load.applied)},
           {"watermark", watermark_of(input, member)},
-          {"repair", repair_of(state.load)},
+          {"repair", repair_of(state.alive ? state.load : MemberLoad())},
           {"may_stop", stop.may},
-          {"may_stop_reason", stop.reason}};
+          {"may_stop_reason", input.names.in_text(stop.reason)}};
+}
+
+Json problems_of(const StatusInput& input) {
+  Json out = Json::array();
+  for (const std::string& sentence : degraded(input)) out.push_back(input.names.in_text(sentence));
+  return out;
+}
+
+Json voters_of(const StatusInput& input) {
+  Json voters = object_of(input.voters);
+  if (!voters.contains("members")) return voters;
+  for (Json& voter : voters["members"]) voter["name"] = input.names.of(voter.value("node", ""));
+  for (Json& sentence : voters["degraded"]) sentence = input.names.in_text(sentence.get<std::string>());
+  return voters;
 }
 
 Json drift_of(const StatusInput& input) {
@@ -108,6 +123,7 @@ Result<StatusInput> status_input(catalog::Snapshot& view, std::string cluster, s
   }
   HANSA_TRY(auto nodes, view.nodes());
   for (auto& entry : nodes) {
+    input.names.add(entry.id, entry.record);
     if (entry.record.state == catalog::NodeState::gone) continue;
     HANSA_TRY(MemberFigures figures, figures_of(view, std::move(entry), input.layout));
     // This node's view is newer than the revision that it last published.
@@ -130,10 +146,12 @@ std::string status_json(const StatusInput& input) {
                       {"write_copies", input.layout.write_copies},
                       {"revision", input.layout_mod}}},
                     {"revision", input.newest},
-                    {"degraded", degraded(input)},
+                    {"health", to_string(health_of(input))},
+                    {"under_replicated_blobs", under_replicated_blobs(input)},
+                    {"degraded", problems_of(input)},
                     {"drift", drift_of(input)},
                     {"metadata", object_of(input.metadata)},
-                    {"voters", object_of(input.voters)},
+                    {"voters", voters_of(input)},
                     {"history", history_of(input)}};
   return out.dump(-1, ' ', false, Json::error_handler_t::replace);
 }

@@ -5,8 +5,10 @@
 //   cluster                      the nonce of the cluster; empty for a single node
 //   self                         the id of the reporting node
 //   revision                     the newest revision known to the reporting node
+//   health                       "healthy", "degraded" or "down"; see Health
+//   under_replicated_blobs       see under_replicated_blobs()
 //   members[]
-//     id, url, peer, version, alive, in_layout
+//     id, name, url, peer, version, alive, in_layout
 //     role, state                "store"; "active" or "draining"
 //     disk_total, disk_available, requests, uploads
 //                                as last published by the member
@@ -14,7 +16,7 @@
 //     applied, lag               the last published revision of its view, and how far that is behind `revision`
 //     watermark                  null if the member has not published one
 //       layout, revision         the layout number and the revision that it covers
-//       full                     whether it has reached the revision of the newest layout
+//       full                     whether the member is alive and it has reached the revision of the newest layout
 //       exceptions               the number of blobs that it excludes
 //       exception_digests        the first shown_digests of those blobs
 //     repair                     the progress of the backfill, as last published by the member

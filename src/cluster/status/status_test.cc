@@ -218,6 +218,24 @@ TEST(ClusterHealth, DegradedDescribesEachProblem) {
   EXPECT_TRUE(contains(all, "pushes fail: only 1 of 2")) << all;
 }
 
+TEST(ClusterHealth, HealthFollowsRedundancyAndTheAbilityToPush) {
+  StatusInput input = healthy_cluster(3);
+  input.referenced_blobs = 40;
+  EXPECT_EQ(health_of(input), Health::healthy);
+  input.members[0].state.load.missing = 3;
+  EXPECT_EQ(under_replicated_blobs(input), 3U);
+  input.members[2].state.alive = false;
+  input.members[2].watermark.reset();
+  EXPECT_EQ(health_of(input), Health::degraded);
+  EXPECT_EQ(degraded(input).size(), 1U) << "a member that is down is not backfilling";
+  EXPECT_EQ(under_replicated_blobs(input), 40U);
+  input.members[1].state.alive = false;
+  EXPECT_EQ(health_of(input), Health::down);
+  input = healthy_cluster(3);
+  input.metadata_writable = false;
+  EXPECT_EQ(health_of(input), Health::down);
+}
+
 TEST(ClusterHealth, DriftReportsTheSettingAndGroupsOfEqualMembers) {
   StatusInput input = healthy_cluster(4);
   for (std::size_t i = 0; i < 3; ++i) {

@@ -1,0 +1,93 @@
+#include "cluster/membership/member_names.h"
+
+#include <algorithm>
+#include <cctype>
+
+namespace hansa::cluster {
+namespace {
+
+std::string in_lower_case(std::string_view text) {
+  std::string out(text);
+  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return out;
+}
+
+bool is_word_character(char c) {
+  return std::isalnum(static_cast<unsigned char>(c)) != 0;
+}
+
+}  // namespace
+
+// Accepts a URL or HOST:PORT.
+MemberNames::Address MemberNames::parse(std::string_view text) {
+  constexpr std::string_view separator = "://";
+  const std::string_view default_port = text.starts_with("https://") ? ":443" : ":80";
+  if (const auto scheme = text.find(separator); scheme != std::string_view::npos) {
+    text.remove_prefix(scheme + separator.size());
+  }
+  const std::string authority = in_lower_case(text.substr(0, text.find('/')));
+  if (authority.empty()) return {};
+  const auto colon = authority.ends_with(']') ? std::string::npos : authority.rfind(':');
+  if (colon == std::string::npos) return {.host = authority, .host_port = authority + std::string(default_port)};
+  return {.host = authority.substr(0, colon), .host_port = authority};
+}
+
+void MemberNames::add(std::string id, const catalog::NodeRecord& record) {
+  const auto& addresses = record.addresses;
+  entries_.push_back({.id = std::move(id),
+                      .client = parse(addresses.client.empty() ? addresses.peer : addresses.client),
+                      .peer = parse(addresses.peer),
+                      .gone = record.state == catalog::NodeState::gone,
+                      .drained = record.drained});
+}
+
+std::string MemberNames::name_of(const Entry& entry) const {
+  if (entry.client.host.empty()) return entry.id;
+  const auto is_shared = [&](const std::string Address::* part) {
+    return std::ranges::any_of(entries_, [&](const Entry& other) {
+      return &other != &entry && (entry.gone || !other.gone) && other.client.*part == entry.client.*part;
+    });
+  };
+  if (!is_shared(&Address::host)) return entry.client.host;
+  if (!is_shared(&Address::host_port)) return entry.client.host_port;
+  return entry.client.host_port + "/" + entry.id;
+}
+
+std::string MemberNames::of(std::string_view id) const {
+  const auto entry = std::ranges::find(entries_, id, &Entry::id);
+  return entry == entries_.end() ? std::string(id) : name_of(*entry);
+}
+
+std::string MemberNames::in_text(std::string_view text) const {
+  std::string out;
+  while (!text.empty()) {
+    const auto word = static_cast<std::size_t>(std::ranges::find_if_not(text, is_word_character) - text.begin());
+    const std::size_t length = std::max<std::size_t>(word, 1);
+    out += of(text.substr(0, length));
+    text.remove_prefix(length);
+  }
+  return out;
+}
+
+Result<std::string> MemberNames::resolve(std::string_view text) const {
+  const std::string wanted = in_lower_case(text);
+  std::vector<const Entry*> members;
+  std::vector<const Entry*> drained;
+  for (const Entry& entry : entries_) {
+    if (entry.id == text || wanted == entry.client.host_port + "/" + entry.id) return entry.id;
+    if (!entry.gone && name_of(entry) == wanted) return entry.id;
+    const auto matches = [&](const Address& one) { return wanted == one.host || wanted == one.host_port; };
+    if (wanted.empty() || (!matches(entry.client) && !matches(entry.peer))) continue;
+    if (!entry.gone) members.push_back(&entry);
+    if (entry.gone && entry.drained) drained.push_back(&entry);
+  }
+  const auto& candidates = members.empty() ? drained : members;
+  if (candidates.empty()) return std::string(text);
+  if (candidates.size() == 1) return candidates.front()->id;
+  std::string list;
+  for (const Entry* entry : candidates) list += (list.empty() ? "" : ", ") + name_of(*entry);
+  return make_error(ErrorCode::invalid, Subject::request,
+                    "\"" + std::string(text) + "\" matches several members; use one of these names: " + list);
+}
+
+}  // namespace hansa::cluster

@@ -1,0 +1,51 @@
+#include "cluster/membership/member_watch.h"
+
+#include "cluster/membership/member_names.h"
+#include "io/wait.h"
+
+namespace hansa::cluster {
+
+MemberWatch::Contact MemberWatch::contact_of(const io::NodeId& id) const {
+  const MutexLock guard(mutex_);
+  const auto known = contacts_.find(id);
+  return known == contacts_.end() ? Contact() : known->second;
+}
+
+bool MemberWatch::responds(const io::NodeId& id) const {
+  if (id == members_.self() || heartbeats_.fresh(id)) return true;
+  const Contact contact = contact_of(id);
+  return contact.heard && contact.silent_checks < max_silent_checks;
+}
+
+io::Task<void> MemberWatch::loop() {
+  while (true) {
+    auto slept = co_await io::sleep_for(member_check_interval);
+    if (!slept) co_return;
+    check();
+  }
+}
+
+void MemberWatch::check() {
+  const auto members = members_.members();
+  MemberNames names;
+  for (const MemberState& member : members) names.add(member.id.value(), member.record);
+  std::map<io::NodeId, Contact> contacts;
+  for (const MemberState& member : members) {
+    if (member.id == members_.self()) continue;
+    const std::string& id = member.id.value();
+    Contact contact = contact_of(member.id);
+    const bool was_down = contact.silent_checks == max_silent_checks;
+    if (heartbeats_.fresh(member.id)) {
+      contact = {.heard = true, .silent_checks = 0};
+      if (was_down) log_.info("a member is responding again", {{"member", names.of(id)}, {"node", id}});
+    } else if (!was_down && ++contact.silent_checks == max_silent_checks) {
+      log_.warn("a member is not responding",
+                {{"member", names.of(id)}, {"node", id}, {"address", member.record.addresses.peer}});
+    }
+    contacts.emplace(member.id, contact);
+  }
+  const MutexLock guard(mutex_);
+  contacts_ = std::move(contacts);
+}
+
+}  // namespace hansa::cluster

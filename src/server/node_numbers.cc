@@ -1,0 +1,54 @@
+#include "server/node_numbers.h"
+
+#include <algorithm>
+
+namespace hansa::server {
+
+metrics::NodeNumbers node_numbers(node::Node& node) {
+  const node::Status status = node.status();
+  metrics::NodeNumbers out{.ready = status.ready,
+                           .uploads = status.uploads,
+                           .uploads_refused = status.refused_uploads.all,
+                           .uploads_refused_clients = status.refused_uploads.per_client,
+                           .repositories = status.repositories,
+                           .manifests = status.manifests,
+                           .swept_blobs = status.swept_blobs,
+                           .expired_tags = status.expired_tags,
+                           .corrupt_blobs = status.corrupt_blobs,
+                           .scrubbed_bytes = status.scrubbed_bytes,
+                           .since_scrub = static_cast<std::uint64_t>(
+                               std::chrono::duration_cast<std::chrono::seconds>(status.since_scrub).count()),
+                           .disk_total = status.disk_total,
+                           .disk_available = status.disk_available,
+                           .members = status.members,
+                           .members_alive = status.members_alive,
+                           .redirects = status.redirects};
+  out.replication = {.missing = status.missing_blobs + status.repair.pending + status.repair.exceptions,
+                     .missing_bytes = status.repair.bytes,
+                     .exceptions = status.repair.exceptions,
+                     .backfilled = status.repair.backfilled_blobs,
+                     .backfilled_bytes = status.repair.backfilled_bytes,
+                     .fetched = status.fetched_blobs,
+                     .fetched_bytes = status.fetched_bytes};
+  if (status.metadata) {
+    const auto& store = *status.metadata;
+    out.metadata = metrics::MetadataNumbers{.reachable = store.reachable,
+                                            .alarm = !store.alarm.empty(),
+                                            .view_lag = store.target - std::min(store.target, store.applied),
+                                            .barriers = store.barriers,
+                                            .engine_reads = store.barrier_reads,
+                                            .commits = store.commits,
+                                            .unknown_commits = store.unknown,
+                                            .resyncs = store.resyncs,
+                                            .view_differences = status.view_differences,
+                                            .size = store.db_size};
+  }
+  const node::HealthSummary summary = node.health();
+  using Health = decltype(summary.health);
+  out.degraded = summary.health != Health::healthy;
+  out.down = summary.health == Health::down;
+  out.under_replicated_blobs = summary.under_replicated_blobs;
+  return out;
+}
+
+}  // namespace hansa::server
