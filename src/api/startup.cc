@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/access_log.h"
 #include "api/spec_error.h"
 #include "io/wait.h"
 
@@ -38,11 +39,13 @@ void Startup::finish(http::Handler handler) {
 }
 
 io::Task<http::Response> Startup::handle_early(http::Request& request) {
+  // A health check may have the path prefix of http.externalUrl.
   const std::string_view path = request.path();
+  const auto is_check = [path](std::string_view name) { return path.ends_with(name) && !path.contains("/v2/"); };
   http::Response response;
-  if (path == "/livez") {
+  if (is_check("/livez")) {
     response = probe_response(200, "ok");
-  } else if (path == "/readyz" || path == "/startupz") {
+  } else if (is_check("/readyz") || is_check("/startupz")) {
     response = probe_response(503, explanation() + "\n");
   } else {
     while (!finished_ && !abandoned_ && clock_.monotonic() - began_ < startup_grace) {
