@@ -125,33 +125,44 @@ bool is_media_type(std::string_view text) {
   return slash != std::string_view::npos && is_name(text.substr(0, slash)) && is_name(text.substr(slash + 1));
 }
 
-Result<Descriptor> descriptor_of(const element& value, const std::string& where) {
+// Returns true for text that may stand in for a media type, such as "sbom". It is never sent as a header.
+bool is_type_label(std::string_view text) {
+  constexpr std::size_t max_label = 255;
+  return text.size() <= max_label && std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
+}
+
+// An entry of an index needs a proper media type, which tells whether it is a manifest. Elsewhere the type only becomes
+// the Content-Type of a blob.
+enum class TypeRule : std::uint8_t { required, optional };
+
+Result<Descriptor> descriptor_of(const element& value, const std::string& where, TypeRule rule = TypeRule::optional) {
   object members;
   if (value.get(members) != simdjson::SUCCESS) return invalid_manifest(where + " must be an object (a descriptor)");
   HANSA_CHECK(check_spelling(members, {"mediaType", "digest", "size"}, where));
   Descriptor descriptor;
   HANSA_TRY(descriptor.media_type, text_of(members, "mediaType", where + "."));
-  if (descriptor.media_type.empty()) return invalid_manifest(where + ".mediaType is missing");
-  if (!is_media_type(descriptor.media_type))
-    return invalid_manifest(where + ".mediaType is not of the form type/subtype");
+  if (!is_media_type(descriptor.media_type)) {
+    if (rule == TypeRule::required || !is_type_label(descriptor.media_type)) {
+      return invalid_manifest(where + ".mediaType is missing or not of the form type/subtype");
+    }
+    descriptor.media_type = media_type::octet_stream;
+  }
   HANSA_TRY(const std::string digest, text_of(members, "digest", where + "."));
   if (digest.empty()) return invalid_manifest(where + ".digest is missing");
   auto parsed = Digest::parse(digest);
   if (!parsed) return invalid_manifest(where + ".digest: " + parsed.error().message);
   descriptor.digest = *parsed;
   const auto size = find_member(members, "size");
-  if (!size) return invalid_manifest(where + ".size is missing");
-  if (size->get(descriptor.size) != simdjson::SUCCESS) {
+  // Docker's libraries omit a size of 0.
+  if (size && size->get(descriptor.size) != simdjson::SUCCESS) {
     return invalid_manifest(where + ".size must be a whole number, not negative");
   }
   return descriptor;
 }
 
-Result<std::vector<Descriptor>> descriptors_of(const object& from, const std::string& key) {
+Result<std::vector<Descriptor>> descriptors_of(const object& from, const std::string& key, TypeRule rule) {
   const auto value = find_member(from, key);
-  // Go programs encode an empty list as null.
-  if (!value && from.at_key(key).error() == simdjson::SUCCESS) return std::vector<Descriptor>{};
-  if (!value) return invalid_manifest(key + " is missing (an empty list is allowed)");
+  if (!value) return std::vector<Descriptor>{};  // Go programs omit an empty list or encode it as null.
   array items;
   if (value->get(items) != simdjson::SUCCESS) return invalid_manifest(key + " must be a list");
   std::vector<Descriptor> out;
@@ -159,7 +170,7 @@ Result<std::vector<Descriptor>> descriptors_of(const object& from, const std::st
     if (out.size() == max_references) {
       return invalid_manifest(key + " has more than " + std::to_string(max_references) + " entries");
     }
-    HANSA_TRY(Descriptor descriptor, descriptor_of(item, key + "[" + std::to_string(out.size()) + "]"));
+    HANSA_TRY(Descriptor descriptor, descriptor_of(item, key + "[" + std::to_string(out.size()) + "]", rule));
     out.push_back(std::move(descriptor));
   }
   return out;
@@ -173,7 +184,7 @@ Result<Annotations> annotations_of(const object& from) {
   if (value->get(members) != simdjson::SUCCESS) return invalid_manifest("annotations must be an object");
   for (const auto& member : members) {
     std::string_view text;
-    if (member.value.get(text) != simdjson::SUCCESS) {
+    if (!member.value.is_null() && member.value.get(text) != simdjson::SUCCESS) {
       return invalid_manifest("annotations[\"" + std::string(member.key.substr(0, 160)) + "\"] must be a string");
     }
     out.emplace(member.key, text);
@@ -187,7 +198,7 @@ Result<void> parse_image(const object& body, Manifest& manifest) {
   const auto config = find_member(body, "config");
   if (!config) return invalid_manifest("config is missing");
   HANSA_TRY(manifest.config, descriptor_of(*config, "config"));
-  HANSA_TRY(auto layers, descriptors_of(body, "layers"));
+  HANSA_TRY(auto layers, descriptors_of(body, "layers", TypeRule::optional));
   if (layers.size() + 1 > max_references) {
     return invalid_manifest("config and layers are more than " + std::to_string(max_references) + " references");
   }
@@ -196,7 +207,9 @@ Result<void> parse_image(const object& body, Manifest& manifest) {
   for (auto& layer : layers) {
     (is_foreign_layer(layer.media_type) ? manifest.foreign : manifest.blobs).push_back(std::move(layer));
   }
-  if (manifest.artifact_type.empty()) manifest.artifact_type = manifest.config->media_type;
+  if (manifest.artifact_type.empty()) {
+    HANSA_TRY(manifest.artifact_type, text_of(object(*config), "mediaType", "config."));
+  }
   return {};
 }
 
@@ -204,7 +217,7 @@ Result<void> parse_index(const object& body, Manifest& manifest) {
   if (find_member(body, "layers") || find_member(body, "config")) {
     return invalid_manifest("it has layers or config, but was pushed as an index, which has manifests");
   }
-  HANSA_TRY(auto entries, descriptors_of(body, "manifests"));
+  HANSA_TRY(auto entries, descriptors_of(body, "manifests", TypeRule::required));
   for (auto& entry : entries) {
     // BuildKit stores its cache as an index that lists layers.
     (manifest_kind(entry.media_type) ? manifest.children : manifest.blobs).push_back(std::move(entry));
@@ -220,7 +233,7 @@ Result<void> check_top_level(const object& body, std::string_view type) {
   if (version->get(number) != simdjson::SUCCESS || number != 2) return invalid_manifest("schemaVersion must be 2");
   const auto own = find_member(body, "mediaType");
   std::string_view own_type;
-  if (own && (own->get(own_type) != simdjson::SUCCESS || own_type != type)) {
+  if (own && (own->get(own_type) != simdjson::SUCCESS || (!own_type.empty() && own_type != type))) {
     return invalid_manifest("its mediaType \"" + std::string(own_type.substr(0, 160)) +
                             "\" is not the Content-Type \"" + std::string(type) + "\" that it was pushed with");
   }
@@ -236,7 +249,7 @@ Result<Manifest> parse_fields(ManifestKind kind, std::string_view type, const ob
   if (oci) {
     // Docker's media types do not define these fields, so they are ignored there.
     HANSA_TRY(manifest.artifact_type, text_of(body, "artifactType", ""));
-    if (!manifest.artifact_type.empty() && !is_media_type(manifest.artifact_type)) {
+    if (!is_media_type(manifest.artifact_type) && !is_type_label(manifest.artifact_type)) {
       return invalid_manifest("artifactType is not of the form type/subtype");
     }
     if (const auto subject = find_member(body, "subject")) {

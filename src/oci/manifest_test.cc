@@ -118,6 +118,15 @@ TEST(Manifest, ListsThatAreNullAreEmpty) {
   EXPECT_EQ(manifest->blobs.size(), 1U);
 }
 
+TEST(Manifest, OmittedListsSizesAndTypesHaveTheirZeroValues) {
+  const auto manifest = parse(image(R"("mediaType":"","annotations":{"k":null},"config":{"digest":")" + hex_a + "\"}"));
+  ASSERT_TRUE(manifest) << manifest.error().message;
+  ASSERT_EQ(manifest->blobs.size(), 1U);
+  EXPECT_EQ(manifest->blobs[0].size, 0U);
+  EXPECT_EQ(manifest->artifact_type, "");
+  EXPECT_EQ(manifest->annotations, (Annotations{{"k", ""}}));
+}
+
 TEST(Manifest, IndexOfLayersReferencesBlobs) {
   const std::string packed = descriptor("application/vnd.oci.image.layer.v1.tar+gzip", hex_a);
   const std::string cache = descriptor("application/vnd.buildkit.cacheconfig.v0", hex_b);
@@ -143,18 +152,16 @@ TEST(Manifest, RefusesWhatIsNotAManifest) {
 
 TEST(Manifest, RefusesMissingAndMalformedFields) {
   expect_refused(image(R"("layers":[])"), "config is missing");
-  expect_refused(image(R"("config":)" + config), "layers is missing");
   expect_refused(image(R"("config":[],"layers":[])"), "config must be an object");
   expect_refused(image(R"("config":)" + config + R"(,"layers":{})"), "layers must be a list");
   expect_refused(image(R"("config":)" + config + R"(,"layers":[1])"), "layers[0] must be an object");
-  expect_refused(image(R"("a":1)"), "manifests is missing", media_type::image_index);
   const auto layers = [](const std::string& text) {
     return image(R"("config":)" + config + R"(,"layers":[)" + text + "]");
   };
-  expect_refused(layers(R"({"digest":")" + hex_a + R"(","size":1})"), "mediaType is missing");
+  expect_refused(image(R"("manifests":[{"digest":")" + hex_a + R"(","size":1}])"), "mediaType is missing",
+                 media_type::image_index);
   expect_refused(layers(R"({"mediaType":"a/t","size":1})"), "digest is missing");
   expect_refused(layers(R"({"mediaType":"a/t","digest":"sha256:x","size":1})"), "digest");
-  expect_refused(layers(R"({"mediaType":"a/t","digest":")" + hex_a + R"("})"), "size is missing");
   expect_refused(layers(R"({"mediaType":"a/t","digest":")" + hex_a + R"(","size":-1})"), "size");
   expect_refused(layers(R"({"mediaType":"a/t","digest":")" + hex_a + R"(","size":1.5})"), "size");
   const std::string rest = R"("config":)" + config + R"(,"layers":[],)";
@@ -171,12 +178,16 @@ TEST(Manifest, ValidatesMediaTypeGrammar) {
   for (const char* good : {"application/vnd.x.y-z_1+json", "text/plain; charset=utf-8", "a/b+json;version=0.2"}) {
     EXPECT_TRUE(parse(with_layer(good))) << good;
   }
-  for (const std::string bad : {"t", "a/", "/b", "a/b/c", "a /b", "a;b/c", "a/;b=c", R"(a/b\r\nSet-Cookie: x)",
-                                R"(a/b;c\r\nSet-Cookie: x)", "a/\u00e4", "a/b;\u00e4"}) {
+  for (const std::string bad : {"t", "a/", "/b", "a/b/c", "a /b", "a;b/c", "a/;b=c"}) {
+    const auto manifest = parse(with_layer(bad));
+    ASSERT_TRUE(manifest) << bad;
+    EXPECT_EQ(manifest->blobs[1].media_type, media_type::octet_stream) << bad;
+  }
+  for (const std::string bad : {R"(a/b\r\nSet-Cookie: x)", R"(a/b;c\r\nSet-Cookie: x)", "a/\u00e4", "a/b;\u00e4"}) {
     expect_refused(with_layer(bad), "mediaType");
   }
-  expect_refused(with_layer("a/" + std::string(128, 'b')), "mediaType");
-  expect_refused(image(R"("artifactType":"no","config":)" + config + R"(,"layers":[])"), "artifactType");
+  expect_refused(with_layer("a/" + std::string(256, 'b')), "mediaType");
+  expect_refused(image(R"("artifactType":"n\no","config":)" + config + R"(,"layers":[])"), "artifactType");
 }
 
 TEST(Manifest, RefusesABodyThatIsImageAndIndexAtOnce) {
