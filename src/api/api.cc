@@ -4,7 +4,10 @@
 #include <utility>
 
 #include "api/access_log.h"
+#include "api/canonical_path.h"
 #include "api/cors.h"
+#include "api/error_detail.h"
+#include "api/external_url.h"
 #include "api/operations.h"
 #include "api/spec_error.h"
 #include "api/token.h"
@@ -45,7 +48,8 @@ auth::Credentials credentials_of(const http::Request& request, Need need, bool t
   credentials.certificate_name = request.connection.certificate_name;
   credentials.user_agent = std::string(request.headers.get("User-Agent").value_or(""));
   credentials.client = http::client_network(request.connection.client);
-  credentials.ping = request.path() == "/v2/" || (tokens && request.path() == "/v2/_catalog");
+  const auto& path = request.segments;
+  credentials.ping = path.size() == 2 && path[0] == "v2" && (path[1].empty() || (tokens && path[1] == "_catalog"));
   credentials.metrics = need == Need::metrics;
   return credentials;
 }
@@ -78,7 +82,10 @@ struct RequestInfo {
 class Api {
  public:
   Api(Services services, std::vector<Route> routes)
-      : services_(std::move(services)), table_(std::move(routes)), deny_all_(std::make_shared<DenyAll>()) {}
+      : services_(std::move(services)),
+        prefix_(prefix_of(services_.options.external_url)),
+        table_(std::move(routes)),
+        deny_all_(std::make_shared<DenyAll>()) {}
 
   io::Task<http::Response> handle(http::Request& request) {
     const io::MonotonicTime start = services_.clock.monotonic();
@@ -97,15 +104,25 @@ class Api {
 
  private:
   Cors cors() const {
-    return {.allow_origin = services_.options.allow_origin, .credentials = services_.authenticator.enabled()};
+    return {.allow_origin = services_.options.allow_origin,
+            .own_origin = origin_of(services_.options.external_url),
+            .credentials = services_.authenticator.enabled()};
   }
 
   io::Task<http::Response> answer(http::Request& request, RequestInfo& info) {
+    // A proxy may or may not have removed the prefix.
+    if (!prefix_.empty() && !table_.match(request.method, request.segments).path_is_known()) {
+      strip_prefix(prefix_, request.segments);
+    }
     const auto match = table_.match(request.method, request.segments);
+    if (!match.path_is_known() || !is_clean_path(request.segments)) {
+      const auto path = canonical_path(table_, prefix_, request.method, request.segments);
+      if (path) co_return redirect_to_path(request, *path);
+    }
     if (match.route == nullptr) co_return unmatched(request, match);
     info.logged = match.route->logged;
     auto result = co_await run(request, match, info);
-    if (!result) co_return failed(request, std::move(result).error(), info);
+    if (!result) co_return failed(request, match, std::move(result).error(), info);
     co_return std::move(*result);
   }
 
@@ -142,8 +159,10 @@ class Api {
     // This also applies to anonymous requests, because a browser can reach registries that the page's author cannot.
     info.cross_origin = is_cross_origin_write(cors(), request, !info.user.empty());
     if (info.cross_origin) {
-      co_return make_error(ErrorCode::denied, Subject::request,
-                           "cross-origin write requests are not allowed; set http.allowOrigin to permit them");
+      co_return make_error(
+          ErrorCode::denied, Subject::request,
+          "cross-origin write requests are not allowed; set http.allowOrigin to permit them. If the page belongs to "
+          "this registry, set http.externalUrl, or make the proxy pass on the Host header with its port");
     }
     if (!match.name.empty()) {
       HANSA_CO_TRY(call.repository, repository_of(match.name));
@@ -174,7 +193,8 @@ class Api {
     return bearer.empty() ? services_.authenticator.challenge() : bearer;
   }
 
-  http::Response failed(const http::Request& request, Error error, const RequestInfo& info) const {
+  http::Response failed(const http::Request& request, const RouteTable::Match& match, Error error,
+                        const RequestInfo& info) const {
     const bool refused = error.code == ErrorCode::unauthenticated;
     // Logging in would not help with an invalid ticket or a cross-origin write.
     const bool known = !info.user.empty() || info.ticket || info.cross_origin;
@@ -186,7 +206,7 @@ class Api {
       error.code = ErrorCode::denied;  // No authentication method is configured.
       error.message = "this operation is not permitted; contact the registry's administrator";
     }
-    http::Response response = error_response(error);
+    http::Response response = error_response(error, error_detail(error, request, match));
     // The header would open the browser's password dialog, but the web interface handles login itself.
     const bool from_ui = request.headers.get("X-ZOT-API-CLIENT") == "zot-ui";
     if (response.status == 401 && services_.authenticator.enabled() && !from_ui) {
@@ -202,6 +222,7 @@ class Api {
   }
 
   void finish(const http::Request& request, http::Response& response) const {
+    add_prefix(prefix_, response);
     if (!request.segments.empty() && request.segments.front() == "v2") {
       response.headers.set("Docker-Distribution-Api-Version", "registry/2.0");
       add_cors(cors(), response);
@@ -213,6 +234,7 @@ class Api {
   }
 
   const Services services_;
+  const std::string prefix_;
   const RouteTable table_;
   const std::shared_ptr<const auth::AccessPolicy> deny_all_;
 };

@@ -27,7 +27,7 @@ struct Options {
   std::string allow_origin;
   // Starts with '/', and is neither "/" nor below "/v2". Empty disables the metrics endpoint.
   std::string metrics_path = "/metrics";
-  // This server's http(s)://host[:port] for clients (http.externalUrl). If empty, it is taken from the request.
+  // This server's URL for clients (see api/external_url.h). May be empty.
   std::string external_url = {};
 };
 

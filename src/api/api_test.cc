@@ -77,17 +77,28 @@ TEST_F(ApiTest, RepositoriesMayHaveComponentsNamedLikeTheApi) {
 
 TEST_F(ApiTest, EncodedCharactersAreDecodedButDoNotSplitSegments) {
   expect_echo("/v2/a/manifests/sha256%3Aabc", "a", "sha256:abc");
-  expect_error(fixture.get("/v2/a%2Fb/manifests/v1"), 400, "NAME_INVALID");
+  expect_error(fixture.get("/v2/a%2Fb/blobs/x%2Fy"), 400, "NAME_INVALID");
   expect_echo("/v2/a/manifests/a%2Fb", "a", "a/b");
+}
+
+// They are not served directly, so that a proxy and this server cannot disagree about the name.
+TEST_F(ApiTest, OtherSpellingsOfAPathAreRedirected) {
+  for (const std::string path : {"//v2/a/b/tags/list", "/v2/a//b/tags/list", "/v2/a%2Fb/tags/list",
+                                 "/v2/a/b/tags/list/", "/v2/./a/x/../b/tags/list", "/../v2/a/b/tags/list"}) {
+    const auto response = fixture.get(path + "?n=1");
+    EXPECT_EQ(response.status, 301) << path;
+    EXPECT_EQ(header(response, "Location"), "/v2/a/b/tags/list?n=1") << path;
+  }
+  EXPECT_EQ(header(fixture.get("/v2"), "Location"), "/v2/");
+  EXPECT_EQ(header(fixture.get("/v2//a/manifests/%0d%3f"), "Location"), "/v2/a/manifests/%0D%3F");
+  const auto write = fixture.send(Method::post, "/v2//a/blobs/uploads/");
+  EXPECT_EQ(write.status, 308);
+  EXPECT_EQ(header(write, "Location"), "/v2/a/blobs/uploads/");
 }
 
 TEST_F(ApiTest, NamesOutsideTheGrammarAreNameInvalid) {
   expect_error(fixture.get("/v2/A/manifests/v1"), 400, "NAME_INVALID");
-  // Empty components are not dropped, so that a proxy and this server cannot disagree about the name.
-  for (const auto* path :
-       {"/v2//a/manifests/v1", "/v2/a//b/manifests/v1", "/v2/a//manifests/v1", "/v2///manifests/v1"}) {
-    expect_error(fixture.get(path), 400, "NAME_INVALID");
-  }
+  expect_error(fixture.get("/v2///manifests/v1"), 400, "NAME_INVALID");
   expect_error(fixture.get("/v2/../manifests/v1"), 400, "NAME_INVALID");
   expect_error(fixture.get("/v2/" + std::string(256, 'a') + "/tags/list"), 400, "NAME_INVALID");
   expect_echo("/v2/" + std::string(255, 'a') + "/tags/list", std::string(255, 'a'), "");
@@ -95,7 +106,6 @@ TEST_F(ApiTest, NamesOutsideTheGrammarAreNameInvalid) {
 
 TEST_F(ApiTest, UnknownPathsAre404AndUnknownMethods405WithAllow) {
   expect_error(fixture.get("/nothing"), 404, "UNSUPPORTED");
-  expect_error(fixture.get("/v2"), 404, "UNSUPPORTED");
   expect_error(fixture.get("/v2/a/manifests/"), 404, "UNSUPPORTED");
   const auto response = fixture.send(Method::patch, "/v2/a/manifests/v1");
   expect_error(response, 405, "UNSUPPORTED");

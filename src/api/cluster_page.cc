@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "api/api.h"
+#include "api/external_url.h"
 #include "api/ui_files.h"
 #include "base/assert.h"
 
@@ -36,6 +38,15 @@ std::string path_of(const http::Request& request) {
   return path;
 }
 
+// Puts `prefix` before every attribute value that is a path.
+std::string with_prefixed_paths(std::string html, std::string_view prefix) {
+  constexpr std::string_view path_attribute = "=\"/";
+  for (auto at = html.find(path_attribute); at != std::string::npos; at = html.find(path_attribute, at + 1)) {
+    html.insert(at + path_attribute.size() - 1, prefix);
+  }
+  return html;
+}
+
 io::Task<Result<http::Response>> serve_page_file(Call& call) {
   const auto page = std::ranges::find(page_files, path_of(call.request), &PageFile::path);
   HANSA_ASSERT(page != page_files.end(), "the route has no page file");
@@ -50,7 +61,9 @@ io::Task<Result<http::Response>> serve_page_file(Call& call) {
   response.headers.add("Cross-Origin-Opener-Policy", "same-origin");
   response.headers.add("Cross-Origin-Resource-Policy", "same-origin");
   response.headers.add("Cache-Control", "no-store");  // A cached script of another version might not match the page.
-  response.body = std::string(file->text);
+  const std::string_view prefix = prefix_of(call.services.options.external_url);
+  std::string text(file->text);
+  response.body = page->file.ends_with(".html") ? with_prefixed_paths(std::move(text), prefix) : std::move(text);
   co_return response;
 }
 

@@ -13,6 +13,13 @@ bool only_reads(http::Method method) {
   return method == get || method == head || method == options;
 }
 
+// Browsers omit the default port from Origin.
+std::string_view without_default_port(std::string_view origin) {
+  const std::string_view port = origin.starts_with("https:") ? ":443" : ":80";
+  if (origin.ends_with(port)) origin.remove_suffix(port.size());
+  return origin;
+}
+
 }  // namespace
 
 std::string method_list(const std::vector<http::Method>& methods) {
@@ -35,6 +42,7 @@ bool is_cross_origin_write(const Cors& cors, const http::Request& request, bool 
   if (!origin) return false;
   const std::size_t scheme = origin->find("://");
   if (scheme == std::string_view::npos) return true;  // The origin "null" is opaque.
+  if (http::same_name(*origin, without_default_port(cors.own_origin))) return false;
   return !http::same_name(origin->substr(scheme + 3), request.headers.get("Host").value_or(""));
 }
 

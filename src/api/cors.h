@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "http/protocol/message.h"
@@ -9,16 +10,18 @@
 namespace hansa::api {
 
 struct Cors {
-  std::string allow_origin;  // http.allowOrigin. If empty, any origin may read and none may write.
-  bool credentials = false;  // Whether authentication is configured.
+  std::string allow_origin;     // http.allowOrigin. If empty, any origin may read and none may write.
+  std::string_view own_origin;  // The origin of http.externalUrl. May be empty.
+  bool credentials = false;     // Whether authentication is configured.
 };
 
 // Returns a value for the Allow header, such as "GET, HEAD, OPTIONS".
 std::string method_list(const std::vector<http::Method>& methods);
 
 // Returns whether `request` is a write from a web page of another origin that `cors` does not permit. The origin is
-// judged by Sec-Fetch-Site, or else by comparing Origin with Host. Such requests are dangerous because the browser adds
-// the user's credentials and can reach private networks. Returns false for reads and for clients that are not browsers.
+// judged by Sec-Fetch-Site, or else by comparing Origin with `cors.own_origin` and Host. Such requests are dangerous
+// because the browser adds the user's credentials and can reach private networks. Returns false for reads and for
+// clients that are not browsers.
 // A configured "*" does not cover `authenticated` requests.
 bool is_cross_origin_write(const Cors& cors, const http::Request& request, bool authenticated);
 

@@ -34,11 +34,14 @@ io::Task<Result<http::Response>> started(Call& call) {
   co_return health(call.services.started, "started yet");
 }
 
-// The location is relative, so that it also works behind a proxy that adds a path prefix.
-io::Task<Result<http::Response>> to_cluster_page(Call&) {
+// Sends browsers to the cluster page. Health checks that were written for docker-registry expect 200 here.
+io::Task<Result<http::Response>> serve_root(Call& call) {
+  if (!call.request.headers.get("Accept").value_or("").contains("text/html")) {
+    co_return health(call.services.live, "live");
+  }
   http::Response response;
   response.status = 302;
-  response.headers.add("Location", "cluster");
+  response.headers.add("Location", "/cluster");
   co_return response;
 }
 
@@ -64,7 +67,7 @@ io::Task<Result<http::Response>> members(Call& call) {
 
 std::vector<Route> operation_routes(const std::string& metrics_path) {
   std::vector<Route> routes = {
-      {.pattern = "/", .need = Need::nothing, .handler = to_cluster_page, .logged = false},
+      {.pattern = "/", .need = Need::nothing, .handler = serve_root, .logged = false},
       {.pattern = "/livez", .need = Need::nothing, .handler = live, .logged = false},
       {.pattern = "/readyz", .need = Need::nothing, .handler = ready, .logged = false},
       {.pattern = "/startupz", .need = Need::nothing, .handler = started, .logged = false},

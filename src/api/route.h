@@ -75,6 +75,8 @@ class RouteTable {
     std::vector<std::string_view> name;  // The segments of {name}.
     std::string_view parameter;
     bool head_of_get = false;  // A HEAD request that matched the GET route.
+
+    bool path_is_known() const { return route != nullptr || !methods.empty(); }
   };
   Match match(http::Method method, const std::vector<std::string>& segments) const;
   const std::vector<Route>& routes() const { return routes_; }

@@ -138,11 +138,10 @@ std::string description_of(const Error& error, int status) {
 
 }  // namespace
 
-http::Response error_response(const Error& error) {
+http::Response error_response(const Error& error, ErrorDetail detail) {
   const SpecError spec = spec_error_of(error);
-  const std::string description = description_of(error, spec.status);
-  const nlohmann::json body = {
-      {"errors", {{{"code", spec.code}, {"message", spec.message}, {"detail", {{"description", description}}}}}}};
+  detail["description"] = description_of(error, spec.status);
+  const nlohmann::json body = {{"errors", {{{"code", spec.code}, {"message", spec.message}, {"detail", detail}}}}};
   http::Response response;
   response.status = spec.status;
   response.headers.add("Content-Type", "application/json");

@@ -1,6 +1,8 @@
 // Converts an Error to the response that the OCI distribution specification requires (spec.md, "Error Codes").
 #pragma once
 
+#include <map>
+#include <string>
 #include <string_view>
 
 #include "base/error.h"
@@ -19,8 +21,10 @@ inline constexpr std::string_view retry_after_seconds = "1";
 // Returns the HTTP status and error code for `error`. No other code makes this mapping.
 SpecError spec_error_of(const Error& error);
 
-// Returns a response with the body {"errors":[{"code","message","detail":{"description"}}]}. Statuses 429 and 503 get
-// Retry-After. Status 500 omits the details, which appear only in the log.
-http::Response error_response(const Error& error);
+using ErrorDetail = std::map<std::string, std::string>;  // See api/error_detail.h.
+
+// Returns a response with the body {"errors":[{"code","message","detail":{"description", ...}}]}. Statuses 429 and 503
+// get Retry-After. Status 500 omits the description, which appears only in the log.
+http::Response error_response(const Error& error, ErrorDetail detail = {});
 
 }  // namespace hansa::api

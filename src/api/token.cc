@@ -1,6 +1,7 @@
 #include "api/token.h"
 
 #include "api/api.h"
+#include "api/external_url.h"
 #include "auth/token.h"
 
 namespace hansa::api {
@@ -25,8 +26,9 @@ io::Task<Result<http::Response>> issue_token(Call& call) {
 
 std::string token_challenge(const std::string& external_url, bool refused) {
   if (external_url.empty()) return "";
+  const std::string_view origin = origin_of(external_url);
   return "Bearer realm=\"" + external_url + std::string(token_path) + "\",service=\"" +
-         external_url.substr(external_url.find("//") + 2) + "\"" + (refused ? ",error=\"invalid_token\"" : "");
+         std::string(origin.substr(origin.find("//") + 2)) + "\"" + (refused ? ",error=\"invalid_token\"" : "");
 }
 
 Route token_route() {

@@ -179,16 +179,18 @@ Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& pr
   Cluster out = default_cluster(http);
   if (!in.has("cluster")) return out;
   out.configured = true;
-  const std::string url = in.text("cluster.node.url");
+  std::string url = in.text("cluster.node.url");
+  while (url.ends_with('/')) url.pop_back();
   if (!url.empty()) out.url = url;
   if (!out.url.starts_with("http://") && !out.url.starts_with("https://")) {
     problems.error("cluster.node.url",
                    "must be this node's URL for clients, http(s)://host:port; it cannot be derived from http.address " +
                        http.address);
   } else if (!url.empty()) {
-    const std::string host_port = url.substr(url.find("//") + 2);
+    const std::string after_scheme = url.substr(url.find("//") + 2);
+    const std::string host_port = after_scheme.substr(0, after_scheme.find('/'));
     const auto parsed = parse_host_port(host_port);
-    const std::string host = parsed ? parsed->host : host_port.substr(0, host_port.find('/'));
+    const std::string host = parsed ? parsed->host : host_port;
     out.peer = host + ":" + std::to_string(http.port + 1);
     out.listen = listen_at(host);
   }

@@ -86,15 +86,40 @@ void read_port(const Reader& in, Http& http, Problems& problems) {
   http.port = static_cast<std::uint16_t>(*number);
 }
 
-// Returns only the origin. A path may follow in the configured URL and is ignored.
+// Returns whether `path` is empty or like "/a/b", and needs no escaping in a URL or in HTML.
+bool is_plain_prefix(const std::string& path) {
+  const auto is_plain = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           std::string_view("/-._~").contains(c);
+  };
+  const std::string closed = path + "/";
+  return std::ranges::all_of(path, is_plain) && !closed.contains("//") && !closed.contains("/./") &&
+         !closed.contains("/../");
+}
+
+// Returns the URL without a final slash.
 std::string read_external_url(const Reader& in, Problems& problems) {
-  const std::string url = in.text("http.externalUrl");
-  if (url.empty()) return {};
+  const std::string given = in.text("http.externalUrl");
+  if (given.empty()) return {};
+  const std::string url = given.substr(0, given.find_last_not_of('/') + 1);
   const std::size_t host = url.starts_with("https://") ? 8 : url.starts_with("http://") ? 7 : 0;
   const std::string origin = url.substr(0, url.find('/', host));
-  if (host != 0 && origin.size() > host && origin.find_first_of("\"\\ ,@") == std::string::npos) return origin;
-  problems.error("http.externalUrl", "must be http(s)://host[:port], not \"" + url + "\"");
-  return {};
+  const std::string path = url.substr(origin.size());
+  if (host == 0 || origin.size() <= host || origin.find_first_of("\"\\ ,@?#") != std::string::npos ||
+      !is_plain_prefix(path)) {
+    problems.error(
+        "http.externalUrl",
+        "must be http(s)://host[:port][/path], with only letters, digits and -._~ in the path, not \"" + given + "\"");
+    return {};
+  }
+  // The server could not tell whether a proxy has removed such a prefix.
+  for (const std::string own : {"/v2", "/cluster", "/livez", "/readyz", "/startupz"}) {
+    if (!(path + "/").starts_with(own + "/")) continue;
+    problems.error("http.externalUrl", "must not have a path that starts with " + own +
+                                           ", which Hansa serves itself; remove it or choose another path");
+    return {};
+  }
+  return url;
 }
 
 Http read_http(const Reader& in, Problems& problems) {

@@ -36,7 +36,7 @@ struct Http {
   std::string address = "127.0.0.1";
   std::uint16_t port = 8080;
   std::string allow_origin;
-  std::string external_url;  // http(s)://host[:port], or empty if unset.
+  std::string external_url;  // http(s)://host[:port][/path] without a final slash, or empty if unset.
   io::Duration transfer_timeout = std::chrono::seconds(60);
   std::optional<http::TlsFiles> tls;
   Limits limits;

@@ -9,7 +9,7 @@ const std::array<Key, 120> http_rows =
     {"http.address", text, built, "127.0.0.1", "Address to listen on; an empty string means all addresses"},
     {"http.port", text, built, "8080", "Port to listen on; 0 lets the system choose"},
     {"http.externalUrl", text, built, "",
-     "URL at which clients reach this server, http(s)://host:port; needed behind a proxy"},
+     "URL at which clients reach this server, http(s)://host[:port][/path]; needed behind a proxy"},
     {"http.allowOrigin", text, built, "", "CORS origin whose web pages may push and delete; empty allows none"},
     {"http.realm", text, built, "Authorization Required", "Realm that clients show when they ask for a password"},
     {"http.readTimeout", duration, built, "60s",

@@ -175,8 +175,9 @@ class Monitoring(ct.SharedCluster):
 class SingleNode(ht.TestCase):
     def test_root_path_and_log_lead_to_the_cluster_page(self):
         server = self.server(users={'alice': 'secret'})
-        response = server.request('GET', '/')
-        self.assertEqual((response.status, response.headers['Location']), (302, 'cluster'))
+        self.assertEqual(server.request('GET', '/').status, 200)
+        response = server.request('GET', '/', None, {'Accept': 'text/html,*/*'})
+        self.assertEqual((response.status, response.headers['Location']), (302, '/cluster'))
         ht.wait_for(lambda: f'http://127.0.0.1:{server.port}/cluster' in server.log(), SECONDS, 'the log names the page')
 
     def test_metrics_have_the_expiry_of_the_certificate_in_use(self):

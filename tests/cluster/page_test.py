@@ -137,6 +137,14 @@ class SingleNodePage(PageCase):
         self.browser.wait(f'return (() => {{{HEIGHT}}})(...arguments) > {MIN_HEIGHT}', member, 'received', what='a push')
         self.assertEqual(self.browser.console_messages(), [])
 
+    def test_page_loads_everything_from_under_the_path_of_the_external_url(self):
+        server = self.server(config={'http': {'externalUrl': 'http://hub.example/registry'}})
+        base = f'http://127.0.0.1:{server.port}/registry/'
+        self.browser.open(base + 'cluster')
+        loaded = 'return performance.getEntriesByType("resource").map((entry) => entry.name)'
+        self.browser.wait(f'{loaded}.includes(arguments[0])', base + 'v2/_hansa/cluster', what='the page polls')
+        self.assertEqual([url for url in self.browser.run(loaded) if not url.startswith(base)], [])
+
     def test_page_requires_a_login_when_authentication_is_enabled(self):
         server = self.server(users={'alice': 'secret'})
         for path in ('/cluster', '/cluster/page.js', '/v2/_hansa/cluster'):

@@ -161,6 +161,8 @@ class Matrix(ht.TestCase):
                         if user and need == 'login':
                             continue
                         answer = self.target.request('GET', spelling, None, fields, user)
+                        if answer.status == 301:
+                            answer = self.target.request('GET', answer.headers['Location'], None, fields, user)
                         self.assertGreaterEqual(answer.status, 400, f'{user} {spelling}')
                         self.assertNotIn(b'"repositories"', answer.body, spelling)
                         self.assertNotIn(b'"layers"', answer.body, spelling)

@@ -85,8 +85,7 @@ class Http(ht.TestCase):
                      f'/login?redirect_uri=http://{EVIL_HOST}', f'/v2/{NAME}/blobs/{self.layer}?ns={EVIL_HOST}',
                      f'/%0d%0aLocation:%20//{EVIL_HOST}'):
             answer = self.target.request('GET', path, user='alice')
-            self.assertFalse(300 <= answer.status < 400, path)
-            self.assertIsNone(answer.headers['Location'], path)
+            self.assertIn(answer.headers['Location'], (None, '/', '/v2/'), path)
 
     def test_cve_2019_19025_cross_site_requests_cannot_write_as_a_user(self):
         """Browsers attach cached credentials to cross-site requests, so the server rejects such writes by default."""

@@ -68,7 +68,7 @@ export function sumOf(series) {
 // Returns the URL of a member's page, or null. Members report their own URLs, so only HTTP and HTTPS are accepted.
 export function pageOf(member) {
   try {
-    const url = new URL('/cluster', member.url);
+    const url = new URL(`${member.url}/cluster`);
     return url.protocol === 'http:' || url.protocol === 'https:' ? url.href : null;
   } catch {
     return null;

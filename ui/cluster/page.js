@@ -3,7 +3,7 @@ import {durationText} from './meaning.js';
 import {byId, setText, show} from './sections.js';
 
 // A relative URL would inherit credentials from the page's URL, and fetch() rejects URLs with credentials.
-const source = location.origin + '/v2/_hansa/cluster';
+const source = location.origin + new URL('../v2/_hansa/cluster', import.meta.url).pathname;
 const interval = 2000; // Milliseconds between polls.
 const refusedInterval = 30000; // Used after a 401 or 403, because each poll costs the node a password check.
 const requestTimeout = 5000; // Milliseconds.

@@ -2,8 +2,10 @@
 #include "api/api.h"
 #include "api/distribution/common.h"
 #include "api/distribution/handlers.h"
+#include "api/distribution/ollama.h"
 #include "api/distribution/pull_span.h"
 #include "api/distribution/reader_source.h"
+#include "api/external_url.h"
 #include "http/protocol/range.h"
 #include "http/protocol/text.h"
 
@@ -58,14 +60,17 @@ bool range_applies(const http::Headers& headers, const oci::Digest& digest) {
 }
 
 // Treats a malformed byte range such as "bytes=500-0" as unsatisfiable (416). RFC 9110 allows that, and the OCI
-// conformance suite requires it.
+// conformance suite requires it. An empty list of ranges asks for the whole blob.
 http::Ranges ranges_of(const http::Headers& headers, const registry::BlobHead& head) {
   const auto field = headers.get("Range");
   if (!field || !range_applies(headers, head.digest)) return {};
   http::Ranges ranges = http::parse_ranges(*field, head.size);
   constexpr std::string_view unit = "bytes=";
   const bool in_bytes = http::same_name(http::trimmed(*field).substr(0, unit.size()), unit);
-  if (ranges.outcome == http::RangeOutcome::none && in_bytes) ranges.outcome = http::RangeOutcome::unsatisfiable;
+  if (ranges.outcome == http::RangeOutcome::none && in_bytes &&
+      http::trimmed(*field).find_first_not_of(", \t", unit.size()) != std::string_view::npos) {
+    ranges.outcome = http::RangeOutcome::unsatisfiable;
+  }
   return ranges;
 }
 
@@ -117,11 +122,10 @@ http::Response ranged(http::Response response, const registry::BlobContent& cont
 // Collects what the registry needs to decide whether to redirect. The blob's size is not known yet.
 registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   registry::BlobPull pull;
-  pull.may_redirect = true;
-  // A proxy may terminate TLS. A client that forges the header only prevents its own redirects.
-  const auto scheme = call.request.headers.get("X-Forwarded-Proto");
-  pull.secure = call.request.connection.tls ||
-                (scheme && http::same_name(http::trimmed(scheme->substr(0, scheme->find(','))), "https"));
+  // ollama would keep using a redirect's URL after its ticket has expired. It requests the ranges under another
+  // User-Agent, so each of them is redirected on its own.
+  pull.may_redirect = !is_from_ollama(call.request);
+  pull.secure = client_uses_tls(call.request);  // A client that forges this only prevents its own redirects.
   pull.client = call.request.connection.client;
   pull.ticket = call.ticket;
   if (none_match_hits(call.request.headers, digest)) {
@@ -161,6 +165,8 @@ ResponseTask get_blob(Call& call) {
     response.status = 304;
     co_return response;
   }
+  // ollama discards this response and downloads ranges from its Location.
+  if (is_from_ollama(call.request)) response.headers.add("Location", blob_path(call.repository, digest));
   const http::Ranges ranges = ranges_of(headers, content.head);
   if (ranges.outcome == http::RangeOutcome::too_many) {
     co_return make_error(

@@ -1,5 +1,7 @@
 #include "api/distribution/common.h"
 
+#include <algorithm>
+
 #include "http/protocol/text.h"
 
 namespace hansa::api::distribution {
@@ -10,11 +12,6 @@ std::string repository_path(const oci::RepositoryName& name, std::string_view re
   path += name.text();
   path += rest;
   return path;
-}
-
-bool is_plain(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view("-._~/:").find(c) != std::string_view::npos;
 }
 
 }  // namespace
@@ -63,37 +60,23 @@ bool none_match_hits(const http::Headers& headers, const oci::Digest& digest) {
   return false;
 }
 
+std::optional<std::string_view> given_parameter(const http::Query& query, std::string_view name) {
+  const auto value = query.get(name);
+  return value && !value->empty() ? value : std::nullopt;
+}
+
 std::string query_encode(std::string_view text) {
-  std::string encoded;
-  for (const char c : text) {
-    if (is_plain(c)) {
-      encoded += c;
-      continue;
-    }
-    constexpr std::string_view digits = "0123456789ABCDEF";
-    const auto byte = static_cast<unsigned char>(c);
-    encoded += '%';
-    encoded += digits[byte >> 4U];
-    encoded += digits[byte & 15U];
-  }
-  return encoded;
+  return http::percent_encode(text, "/:");
 }
 
-Result<std::optional<std::size_t>> page_limit(const http::Query& query) {
-  const auto values = query.all("n");
-  if (values.empty()) return std::nullopt;
-  const auto number = values.size() == 1 ? http::parse_decimal(values.front()) : std::nullopt;
-  if (!number) {
-    return make_error(ErrorCode::invalid, Subject::request, "n must be a single non-negative integer");
-  }
-  return static_cast<std::size_t>(*number);
+std::size_t page_limit(const http::Query& query, std::size_t largest) {
+  std::string_view text = query.get("n").value_or("");
+  if (text.starts_with('+')) text.remove_prefix(1);
+  return static_cast<std::size_t>(std::min<std::uint64_t>(http::parse_decimal(text).value_or(largest), largest));
 }
 
-Result<std::string> page_after(const http::Query& query) {
-  const auto values = query.all("last");
-  if (values.empty()) return std::string();
-  if (values.size() > 1) return make_error(ErrorCode::invalid, Subject::request, "last must be given once");
-  return std::string(values.front());
+std::string page_after(const http::Query& query) {
+  return std::string(query.get("last").value_or(""));
 }
 
 void add_next_link(http::Response& response, std::string_view path, std::size_t limit, std::string_view last,

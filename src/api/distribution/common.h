@@ -29,13 +29,17 @@ std::string entity_tag(std::string_view digest);
 // Returns whether If-None-Match is "*" or lists this digest as a weak or strong tag (RFC 9110, 13.1.2).
 bool none_match_hits(const http::Headers& headers, const oci::Digest& digest);
 
+// Returns the first value of a parameter, or nullopt if it is absent or empty. Clients send unset options as "from=".
+std::optional<std::string_view> given_parameter(const http::Query& query, std::string_view name);
+
 // Percent-encodes a query value: "a b+c" becomes "a%20b%2Bc". '/' and ':' are not encoded.
 std::string query_encode(std::string_view text);
 
-// Returns the parameter "n" if present. Fails with ErrorCode::invalid if it is repeated or not a number.
-Result<std::optional<std::size_t>> page_limit(const http::Query& query);
-// Returns the parameter "last", or an empty string. Fails with ErrorCode::invalid if it is repeated.
-Result<std::string> page_after(const http::Query& query);
+// Returns the parameter "n", up to `largest`. Returns `largest` if it is not a count, because clients ask for
+// everything with values such as "-1" and "".
+std::size_t page_limit(const http::Query& query, std::size_t largest);
+// Returns the parameter "last", or an empty string.
+std::string page_after(const http::Query& query);
 
 // Adds the Link header for the next page. `rest` holds further parameters in the form "&a=b".
 void add_next_link(http::Response& response, std::string_view path, std::size_t limit, std::string_view last,

@@ -28,6 +28,10 @@ struct ListRequest {
   std::string after;
 };
 
+ListRequest list_request_of(const http::Query& query) {
+  return {.limit = page_limit(query, max_names), .after = page_after(query)};
+}
+
 // Repository names and tags contain no characters that JSON escapes.
 void append_names(std::string& out, const std::vector<std::string>& names) {
   for (const auto& name : names) {
@@ -86,10 +90,7 @@ ResponseTask names_response(const Call& call, std::string body, std::string path
 }  // namespace
 
 ResponseTask list_tags(Call& call) {
-  ListRequest wanted;
-  HANSA_CO_TRY(const auto limit, page_limit(call.request.query));
-  HANSA_CO_TRY(wanted.after, page_after(call.request.query));
-  wanted.limit = std::min(limit.value_or(max_names), max_names);
+  ListRequest wanted = list_request_of(call.request.query);
   const auto fetch = [&call](registry::Page page) {
     return call.services.registry.list_tags(call.access, call.repository, std::move(page));
   };
@@ -99,11 +100,7 @@ ResponseTask list_tags(Call& call) {
 }
 
 ResponseTask list_repositories(Call& call) {
-  ListRequest wanted;
-  // The catalog is not part of the specification, and clients send arbitrary values for n. An invalid n means no limit.
-  const auto limit = page_limit(call.request.query);
-  if (limit && *limit) wanted.limit = std::min(**limit, max_names);
-  HANSA_CO_TRY(wanted.after, page_after(call.request.query));
+  ListRequest wanted = list_request_of(call.request.query);
   const auto fetch = [&call](registry::Page page) {
     return call.services.registry.list_repositories(call.access, std::move(page));
   };
@@ -112,8 +109,7 @@ ResponseTask list_repositories(Call& call) {
 
 ResponseTask list_referrers(Call& call) {
   HANSA_CO_TRY(const oci::Digest subject, oci::Digest::parse(call.parameter));
-  HANSA_CO_TRY(const auto limit, page_limit(call.request.query));
-  HANSA_CO_TRY(std::string after, page_after(call.request.query));
+  std::string after = page_after(call.request.query);
   std::vector<std::string> types;
   std::string rest;
   for (const auto type : call.request.query.all("artifactType")) {
@@ -122,7 +118,7 @@ ResponseTask list_referrers(Call& call) {
     rest += "&artifactType=" + query_encode(type);
   }
   const bool filtered = !types.empty();
-  const std::size_t count = std::min(limit.value_or(max_referrers), max_referrers);
+  const std::size_t count = page_limit(call.request.query, max_referrers);
   HANSA_CO_TRY(const auto list, co_await call.services.registry.list_referrers(
                                     call.access, call.repository, subject, std::move(types),
                                     registry::Page{.limit = count, .after = std::move(after)}));

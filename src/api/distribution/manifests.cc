@@ -59,20 +59,20 @@ io::Task<Result<std::string>> read_manifest(http::Request& request, BodyMemory::
   co_return body;
 }
 
-// Parses "tag=a&tag=b" and "tag=a,b" (tags contain no commas). Drops duplicates and keeps the order.
+// Parses "tag=a&tag=b" and "tag=a,b" (tags contain no commas). Drops duplicates and empty values, and keeps the order.
 Result<std::vector<oci::Tag>> tags_of(const http::Query& query) {
   std::vector<oci::Tag> tags;
   for (std::string_view value : query.all("tag")) {
-    while (true) {
-      const std::size_t comma = value.find(',');
-      HANSA_TRY(oci::Tag tag, oci::Tag::parse(http::trimmed(value.substr(0, comma))));
+    while (!value.empty()) {
+      const std::string_view element = value.substr(0, value.find(','));
+      value.remove_prefix(std::min(value.size(), element.size() + 1));
+      if (http::trimmed(element).empty()) continue;
+      HANSA_TRY(oci::Tag tag, oci::Tag::parse(http::trimmed(element)));
       if (std::ranges::find(tags, tag) == tags.end()) tags.push_back(std::move(tag));
       if (tags.size() > registry::max_tags_per_push) {
         return make_error(ErrorCode::too_many, Subject::tag,
                           "one push may set at most " + std::to_string(registry::max_tags_per_push) + " tags");
       }
-      if (comma == std::string_view::npos) break;
-      value.remove_prefix(comma + 1);
     }
   }
   return tags;
@@ -89,7 +89,7 @@ Result<void> add_conditions(const http::Headers& headers, registry::ManifestPush
     }
     push.if_match = *digest;
   }
-  if (const auto field = headers.get("If-None-Match")) {
+  if (const auto field = headers.get("If-None-Match"); field && !field->empty()) {
     if (http::trimmed(*field) != "*") {
       return make_error(ErrorCode::invalid, Subject::request, "If-None-Match of a push must be *");
     }
@@ -105,9 +105,6 @@ Result<registry::ManifestPush> push_of(const Call& call) {
   // Reject an unknown media type before reading the body.
   HANSA_CHECK(oci::manifest_kind(push.media_type));
   HANSA_TRY(push.tags, tags_of(call.request.query));
-  if (!push.tags.empty() && std::holds_alternative<oci::Tag>(push.reference)) {
-    return make_error(ErrorCode::invalid, Subject::tag, "the tag parameter needs a digest in the path, not a tag");
-  }
   HANSA_CHECK(add_conditions(call.request.headers, push));
   return push;
 }

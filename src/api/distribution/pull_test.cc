@@ -205,7 +205,7 @@ TEST_F(PullTest, OneRangeIs206) {
 }
 
 TEST_F(PullTest, RangesOutsideOrReversedAre416WithTheSize) {
-  for (const std::string field : {"bytes=20-", "bytes=5-4", "bytes=x", "bytes=-0", "bytes="}) {
+  for (const std::string field : {"bytes=20-", "bytes=5-4", "bytes=x", "bytes=-0"}) {
     const auto response = range(field);
     EXPECT_EQ(response.status, 416) << field;
     EXPECT_EQ(header(response, "Content-Range"), "bytes */20");
@@ -271,9 +271,9 @@ TEST_F(PullTest, TagsComeInPagesWithARelativeLink) {
             R"({"name":"r","tags":["a","b","c","v1"]})");
 }
 
-TEST_F(PullTest, TagListRejectsInvalidPagination) {
-  for (const std::string query : {"n=x", "n=-1", "n=", "n=1&n=2", "last=a&last=b"}) {
-    expect_error(fixture.get("/v2/r/tags/list?" + query), 400, "UNSUPPORTED");
+TEST_F(PullTest, TagListIgnoresALimitThatIsNotACount) {
+  for (const std::string query : {"n=x", "n=-1", "n=", "n=9&n=1", "last=&last=b"}) {
+    EXPECT_EQ(text_of(fixture.get("/v2/r/tags/list?" + query)), text_of(fixture.get("/v2/r/tags/list"))) << query;
   }
   expect_error(fixture.get("/v2/unknown/tags/list"), 404, "NAME_UNKNOWN");
 }

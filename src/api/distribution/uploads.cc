@@ -1,6 +1,9 @@
+#include <algorithm>
+
 #include "api/api.h"
 #include "api/distribution/common.h"
 #include "api/distribution/handlers.h"
+#include "api/distribution/ollama.h"
 #include "api/spec_error.h"
 #include "http/protocol/text.h"
 
@@ -35,7 +38,12 @@ std::string received_range(std::uint64_t received) {
 http::Response session_response(const Call& call, const registry::UploadStatus& status, int code) {
   http::Response response;
   response.status = code;
-  response.headers.add("Location", upload_path(call.repository, status.session));
+  const std::string path = upload_path(call.repository, status.session);
+  response.headers.add("Location", path);
+  if (is_from_ollama(call.request)) {
+    response.headers.add("Docker-Upload-Location",
+                         ollama_upload_url(call.request, call.services.options.external_url, path));
+  }
   response.headers.add("Range", received_range(status.received));
   response.headers.add("Docker-Upload-UUID", status.session);
   response.headers.add("Blob-Upload-UUID", status.session);
@@ -54,20 +62,22 @@ Error bad_range(std::string message) {
   return make_error(ErrorCode::range, Subject::upload, std::move(message));
 }
 
-// Parses Content-Range in the specification's form "<start>-<end>" or in HTTP's form "bytes <start>-<end>/<size>".
+// Parses Content-Range in the specification's form "<start>-<end>" or in HTTP's form "bytes <start>-<end>/<size>". If
+// Content-Length gives the size, the end may also be absent or exclusive. An empty chunk needs no position.
 Result<std::optional<registry::ChunkRange>> chunk_range(const http::Request& request) {
-  const auto field = request.headers.get("Content-Range");
-  if (!field) return std::nullopt;
-  std::string_view text = http::trimmed(*field);
-  if (text.starts_with("bytes")) text = http::trimmed(text.substr(5));
+  std::string_view text = http::trimmed(request.headers.get("Content-Range").value_or(""));
+  const auto length = request.content_length;
+  if (text.empty() || (!request.chunked && length.value_or(0) == 0)) return std::nullopt;
+  if (text.starts_with("bytes")) text = http::trimmed(text.substr(text.starts_with("bytes=") ? 6 : 5));
   text = text.substr(0, text.find('/'));
   const std::size_t dash = text.find('-');
   const auto first = http::parse_decimal(text.substr(0, dash));
-  const auto last = dash == std::string_view::npos ? std::nullopt : http::parse_decimal(text.substr(dash + 1));
+  auto last = dash == std::string_view::npos ? std::nullopt : http::parse_decimal(text.substr(dash + 1));
+  // A sum that overflows is less than `first`, which is rejected below.
+  if (first && length && (dash == text.size() - 1 || last == *first + *length)) last = *first + *length - 1;
   if (!first || !last || *last < *first) {
     return bad_range("Content-Range must be <first byte>-<last byte>, for example 0-1023");
   }
-  const auto length = request.content_length;
   if (length && *last - *first != *length - 1) {
     return bad_range("Content-Range " + std::string(text) + " does not match the " + std::to_string(*length) +
                      " bytes of Content-Length");
@@ -79,17 +89,17 @@ Result<std::optional<registry::ChunkRange>> chunk_range(const http::Request& req
 io::Task<Result<http::Response>> refuse_chunk(Call& call, Error error) {
   auto status = co_await call.services.registry.upload_status(call.access, call.repository, call.parameter);
   if (!status) co_return std::move(status).error();
-  http::Response response = error_response(error);
+  http::Response response = error_response(error, {{"session_id", status->session}});
   for (const auto& [name, value] : session_response(call, *status, 416).headers.fields()) {
     response.headers.add(name, value);
   }
   co_return response;
 }
 
-// Returns the digest parameter, which must appear exactly once.
+// Returns the digest parameter, which may be repeated only with the same value.
 Result<oci::Digest> final_digest(const http::Query& query) {
   const auto values = query.all("digest");
-  if (values.size() != 1) {
+  if (values.empty() || std::ranges::count(values, values.front()) != std::ssize(values)) {
     return make_error(ErrorCode::invalid, Subject::digest, "the request needs exactly one digest parameter");
   }
   return oci::Digest::parse(values.front());
@@ -107,7 +117,7 @@ ResponseTask mount_or_open(Call& call, std::string mount) {
   if (!digest) co_return co_await open_session(call, oci::Algorithm::sha256);
   std::optional<oci::RepositoryName> from;
   bool source_valid = true;
-  if (const auto name = call.request.query.get("from")) {
+  if (const auto name = given_parameter(call.request.query, "from")) {
     auto parsed = oci::RepositoryName::parse(*name);
     source_valid = parsed.has_value();
     if (parsed) from = std::move(*parsed);
@@ -121,11 +131,6 @@ ResponseTask mount_or_open(Call& call, std::string mount) {
 }
 
 ResponseTask push_whole(Call& call) {
-  const std::string type = base_media_type(call.request.headers.get("Content-Type").value_or(""));
-  if (!type.empty() && type != oci::media_type::octet_stream) {
-    co_return make_error(ErrorCode::unsupported, Subject::media_type,
-                         "a blob is pushed with Content-Type: application/octet-stream, not " + type);
-  }
   HANSA_CO_TRY(const oci::Digest digest, final_digest(call.request.query));
   CountedBody body(*call.request.body, call.services.metrics);
   HANSA_CO_CHECK(co_await call.services.registry.push_blob(call.access, call.repository, digest, body));
@@ -136,13 +141,12 @@ ResponseTask push_whole(Call& call) {
 
 ResponseTask begin_upload(Call& call) {
   const http::Query& query = call.request.query;
-  if (const auto mount = query.get("mount")) co_return co_await mount_or_open(call, std::string(*mount));
-  if (query.has("from")) {
-    co_return make_error(ErrorCode::unsupported, Subject::request, "the parameter from requires the parameter mount");
-  }
-  if (query.has("digest")) co_return co_await push_whole(call);
+  if (const auto mount = given_parameter(query, "mount")) co_return co_await mount_or_open(call, std::string(*mount));
+  // An empty digest counts as absent, unless the client has sent a body that would then be dropped.
+  const bool has_body = call.request.chunked || call.request.content_length.value_or(0) > 0;
+  if (given_parameter(query, "digest") || (query.has("digest") && has_body)) co_return co_await push_whole(call);
   oci::Algorithm algorithm = oci::Algorithm::sha256;
-  if (const auto name = query.get("digest-algorithm")) {
+  if (const auto name = given_parameter(query, "digest-algorithm")) {
     HANSA_CO_TRY(algorithm, oci::parse_algorithm(*name));
   }
   co_return co_await open_session(call, algorithm);

@@ -105,11 +105,7 @@ class Fixture {
     auto segments = http::split_path(target.substr(0, question));
     EXPECT_TRUE(segments) << target;
     request.segments = std::move(*segments);
-    if (question != std::string::npos) {
-      auto query = http::Query::parse(target.substr(question + 1));
-      EXPECT_TRUE(query) << target;
-      request.query = std::move(*query);
-    }
+    if (question != std::string::npos) request.query = http::Query::parse(target.substr(question + 1));
     for (const auto& [name, value] : fields) request.headers.add(name, value);
     request.chunked = chunked;
     if (!chunked && !body.empty()) request.content_length = body.size();

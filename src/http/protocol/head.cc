@@ -121,24 +121,26 @@ Verdict read_target(std::string_view target, Request& request) {
   }
   request.target = target.starts_with('/') ? std::string(target) : "/" + std::string(target);
   const bool printable =
-      std::ranges::all_of(request.target, [](char c) { return static_cast<unsigned char>(c) < 0x80 && c != '#'; });
+      std::ranges::all_of(request.path(), [](char c) { return static_cast<unsigned char>(c) < 0x80 && c != '#'; });
   if (!printable) return refuse(400, "the URL contains a character that must be percent-encoded");
   auto segments = split_path(request.path());
   if (!segments) return refuse(400, segments.error().message);
   request.segments = std::move(*segments);
   const std::size_t question = request.target.find('?');
   if (question == std::string::npos) return {};
-  auto query = Query::parse(std::string_view(request.target).substr(question + 1));
-  if (!query) return refuse(400, query.error().message);
-  request.query = std::move(*query);
+  // Other registries accept any byte in the query. Escaping those keeps the target safe for logs and redirects.
+  constexpr std::string_view printable_signs = "!\"$%&'()*+,/:;<=>?@[\\]^`{|}";
+  const std::string_view query = std::string_view(request.target).substr(question + 1);
+  request.query = Query::parse(query);
+  request.target = request.target.substr(0, question + 1) + percent_encode(query, printable_signs);
   return {};
 }
 
 Verdict read_connection_options(const Request& request, Head& head) {
   head.keep_alive = wants_keep_alive(request.headers, head.http10);
   const auto expect = request.headers.get("Expect");
-  if (!expect || head.http10) return {};
-  if (!same_name(*expect, "100-continue")) return refuse(417, "the only expectation understood is \"100-continue\"");
+  if (!expect || expect->empty() || head.http10) return {};
+  if (!has_token(*expect, "100-continue")) return refuse(417, "the only expectation understood is \"100-continue\"");
   head.expect_continue = true;
   return {};
 }

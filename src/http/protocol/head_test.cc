@@ -148,7 +148,8 @@ TEST(Head, ParsesAllTargetForms) {
   EXPECT_EQ(asterisk.request.target, "*");
   EXPECT_TRUE(asterisk.request.segments.empty());
   EXPECT_EQ(parse("GET /%zz HTTP/1.1\r\nHost: x\r\n\r\n").status, 400);
-  EXPECT_EQ(parse("GET /?a=%1 HTTP/1.1\r\nHost: x\r\n\r\n").status, 400);
+  EXPECT_EQ(parse("GET /?a=%1 HTTP/1.1\r\nHost: x\r\n\r\n").request.query.get("a"), "%1");
+  EXPECT_EQ(parse("GET /?a=\xc3\xa4#f HTTP/1.1\r\nHost: x\r\n\r\n").request.target, "/?a=%C3%A4%23f");
   EXPECT_EQ(parse("GET /#f HTTP/1.1\r\nHost: x\r\n\r\n").status, 400);
   EXPECT_EQ(parse("GET /\xc3\xa4 HTTP/1.1\r\nHost: x\r\n\r\n").status, 400);
   EXPECT_EQ(parse("BREW /pot HTTP/1.1\r\nHost: x\r\n\r\n").request.method, Method::other);

@@ -40,16 +40,17 @@ std::vector<std::string_view> Headers::all(std::string_view name) const {
   return values;
 }
 
-Result<Query> Query::parse(std::string_view text) {
+Query Query::parse(std::string_view text) {
   Query query;
   while (!text.empty()) {
     const std::string_view pair = text.substr(0, text.find('&'));
     text.remove_prefix(std::min(text.size(), pair.size() + 1));
     if (pair.empty()) continue;
     const std::size_t equals = std::min(pair.find('='), pair.size());
-    HANSA_TRY(auto name, percent_decode(pair.substr(0, equals)));
-    HANSA_TRY(auto value, percent_decode(pair.substr(std::min(pair.size(), equals + 1))));
-    query.fields_.emplace_back(std::move(name), std::move(value));
+    const std::string_view name = pair.substr(0, equals);
+    const std::string_view value = pair.substr(std::min(pair.size(), equals + 1));
+    query.fields_.emplace_back(percent_decode(name).value_or(std::string(name)),
+                               percent_decode(value).value_or(std::string(value)));
   }
   return query;
 }

@@ -37,10 +37,10 @@ class Headers {
 };
 
 // Percent-decoded query parameters, in order. '+' is not decoded to a space, because digests and tags contain no
-// spaces.
+// spaces. A name or value with a malformed escape stays as it was sent, so it matters only to a handler that reads it.
 class Query {
  public:
-  static Result<Query> parse(std::string_view text);
+  static Query parse(std::string_view text);
   std::optional<std::string_view> get(std::string_view name) const;  // Returns the first value.
   std::vector<std::string_view> all(std::string_view name) const;
   bool has(std::string_view name) const { return get(name).has_value(); }

@@ -13,12 +13,19 @@ struct Spec {
   std::optional<ByteRange> range;  // Absent if the range is beyond the end of the content.
 };
 
+// Drops the white space and the plus sign that Go's servers tolerate around a number.
+std::string_view bare_number(std::string_view text) {
+  text = trimmed(text);
+  if (text.size() > 1 && text.front() == '+') text.remove_prefix(1);
+  return text;
+}
+
 // Parses "a-b", "a-" or "-n".
 Spec parse_spec(std::string_view text, std::uint64_t size) {
   const std::size_t dash = text.find('-');
   if (dash == std::string_view::npos) return {};
-  const std::string_view first_text = text.substr(0, dash);
-  const std::string_view last_text = text.substr(dash + 1);
+  const std::string_view first_text = bare_number(text.substr(0, dash));
+  const std::string_view last_text = bare_number(text.substr(dash + 1));
   if (first_text.empty()) {
     const auto suffix = parse_decimal(last_text);
     if (!suffix) return {};

@@ -42,6 +42,9 @@ std::optional<std::uint64_t> parse_decimal(std::string_view text);
 // Decodes escapes such as "%2f". Fails with ErrorCode::invalid on a malformed escape or "%00".
 Result<std::string> percent_decode(std::string_view text);
 
+// Escapes every byte except letters, digits, "-._~" and the characters of `kept`.
+std::string percent_encode(std::string_view text, std::string_view kept);
+
 // Splits and then decodes a path, so "/v2/a%2Fb" becomes {"v2", "a/b"}. REQUIRES: `path` begins with '/'.
 Result<std::vector<std::string>> split_path(std::string_view path);
 

@@ -7,6 +7,9 @@
 namespace hansa::http {
 namespace {
 
+// Tells browsers to use only HTTPS for this host for two years (RFC 6797). The value is that of zot.
+constexpr std::string_view hsts_field = "Strict-Transport-Security: max-age=63072000; includeSubDomains\r\n";
+
 using Part = std::variant<std::string, FileBody>;
 
 struct Length {
@@ -68,6 +71,7 @@ Result<std::string> make_head(const Response& response, const BodyPlan& plan, co
     head += value;
     head += "\r\n";
   }
+  if (facts.tls) head += hsts_field;
   if (plan.length) {
     head += "Content-Length: ";
     append_number(head, *plan.length);

@@ -15,6 +15,7 @@ struct ResponseContext {
   bool head = false;  // The request was HEAD.
   bool http10 = false;
   bool close = false;  // The connection closes after the response.
+  bool tls = false;    // Set by send_response(). Such responses have Strict-Transport-Security.
 };
 
 // Describes how a response body is framed.

@@ -163,6 +163,7 @@ io::Task<Result<bool>> prepare_first(const Response& response, const BodyPlan& p
 }  // namespace
 
 io::Task<Result<void>> send_response(LoopState& loop, Channel& channel, Response& response, ResponseContext facts) {
+  facts.tls = channel.stream.tls();
   BodyPlan plan = plan_body(response, facts);
   auto prepared = co_await prepare_first(response, plan);
   auto head = make_head(response, plan, facts, loop.date());
