@@ -364,10 +364,9 @@ TEST(Config, ParsesAddressLikeZot) {
 }
 
 TEST(Config, WarnsIfNoUserMayReadMetrics) {
-  const std::string rules =
-      R"(,"http":{"auth":{"htpasswd":{"path":"/h"}},"accessControl":)"
-      R"({"repositories":{"**":{"defaultPolicy":["read"]}}%}})"
-      R"(,"extensions":{"metrics":{"enable":true}})";
+  const std::string rules = R"(,"http":{"auth":{"htpasswd":{"path":"/h"}},"accessControl":)"
+                            R"({"repositories":{"**":{"defaultPolicy":["read"]}}%}})"
+                            R"(,"extensions":{"metrics":{"enable":true}})";
   const auto with_readers = [&rules](const std::string& readers) {
     std::string text = rules;
     return testing::PrintToString(accepted(with(text.replace(text.find('%'), 1, readers))).warnings);
