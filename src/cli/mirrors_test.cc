@@ -28,7 +28,7 @@ TEST(Mirrors, OrderIsStablePerClientAndDiffersBetweenClients) {
   for (int i = 0; i < 32; ++i) {
     const auto order = mirror_addresses(status, "worker" + std::to_string(i)).value();
     EXPECT_EQ(order, mirror_addresses(status, "worker" + std::to_string(i)).value());
-    EXPECT_EQ(order.back(), "the dead member comes last") << "who is away comes last";
+    EXPECT_EQ(order.back(), "http://n2.example:5000") << "the dead member comes last";
     first.insert(order.front());
   }
   EXPECT_EQ(first.size(), 2U);

@@ -201,7 +201,8 @@ TEST_P(BackupTest, RecoverMakesSurvivorSingleMemberAndRejectsOldMembers) {
   const auto marker = read_marker(harness.disk(), one.settings.data_dir).value();
   EXPECT_EQ(marker->cluster, made->cluster);
   EXPECT_FALSE(marker->member.empty());
-  EXPECT_TRUE(harness.disk().info(one.settings.data_dir + "the original etcd data is kept")) << "what etcd had is kept";
+  EXPECT_TRUE(harness.disk().info(one.settings.data_dir + "/member.copy-1/member/wal"))
+      << "the original etcd data is kept";
   EXPECT_EQ(record(channel(one), "after").value_or("none"), "after");
   const std::string directory = harness.directory();
   const ChannelSettings old_member{

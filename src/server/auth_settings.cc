@@ -19,7 +19,7 @@ Result<auth::Htpasswd> read_htpasswd(const std::string& path) {
   if (!stream.is_open() || stream.bad() || text.str().size() > max_htpasswd) {
     return make_error(
         ErrorCode::io, Subject::config,
-        "http.auth.htpasswd.path: cannot read " + path + "; check that the file exists and its permissions");
+        "http.auth.htpasswd.path: cannot read " + path + "; check that the file exists and is readable");
   }
   return auth::Htpasswd::parse(text.str());
 }

@@ -168,8 +168,7 @@ TYPED_TEST_P(BlobStoreContract, FinishAcceptsAnotherAlgorithm) {
 TYPED_TEST_P(BlobStoreContract, PutsSmallContentUnderItsDigestOnly) {
   EXPECT_TRUE(this->wait(this->store().put(digest_of("manifest"), "manifest")));
   EXPECT_EQ(read_blob(this->harness, digest_of("manifest")).value(), "manifest");
-  EXPECT_TRUE(this->wait(this->store().put(digest_of("manifest"), "a second put replaces the file")))
-      << "again, over what is there";
+  EXPECT_TRUE(this->wait(this->store().put(digest_of("manifest"), "manifest"))) << "a second put replaces the file";
   const auto refused = this->wait(this->store().put(digest_of("one"), "another"));
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::invalid);
@@ -301,8 +300,8 @@ TYPED_TEST_P(BlobStoreContract, SweepsOnlyTwoTicksAfterTheStartAndTheLastReceipt
   }
   ASSERT_TRUE(this->wait(this->store().put(digest_of("new"), "new")));  // tick 11
   this->harness.set_tick(12);
-  ASSERT_TRUE(this->wait(this->store().put(digest_of("third"), "must not prune the previous tick's receipts")))
-      << "does not make it forget the last tick's";
+  ASSERT_TRUE(this->wait(this->store().put(digest_of("third"), "third")))
+      << "must not prune the previous tick's receipts";
   EXPECT_FALSE(this->wait(this->harness.maintenance().sweep({digest_of("new")}, yes)).value());
   EXPECT_TRUE(this->wait(this->harness.maintenance().sweep({digest_of("old")}, yes)).value());
   ASSERT_TRUE(this->wait(this->store().renew_receipt(digest_of("new"))));

@@ -134,8 +134,8 @@ TEST(CatalogCopy, ReloadedReplicaMatchesIncrementalReplica) {
       ASSERT_EQ(tables(loaded), tables(following));
       EXPECT_EQ(loaded.replica->sums({}).value().sums, following.replica->sums({}).value().sums);
     }
-    EXPECT_NE(rows(following, "SELECT 1 FROM catalog_holder WHERE grave_mod>0", 1), "this seed created no tombstone")
-        << "this seed shows too little";
+    EXPECT_NE(rows(following, "SELECT 1 FROM catalog_holder WHERE grave_mod>0", 1), "")
+        << "this seed created no tombstone";
   }
 }
 
