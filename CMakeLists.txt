@@ -38,6 +38,13 @@ include(cmake/modules.cmake)
 hansa_add_modules(tools/modules.txt)
 include(cmake/ui.cmake)
 
+# These modules are not on the path of a client request. Optimising them for size saves compile time and memory.
+if(CMAKE_BUILD_TYPE STREQUAL "Release")
+  foreach(module admin cli config importer managed_etcd pki server)
+    target_compile_options(hansa_${module} PRIVATE -Oz)
+  endforeach()
+endif()
+
 enable_testing()
 include(cmake/fuzz.cmake)
 if(HANSA_TESTS)

@@ -42,9 +42,9 @@ function(hansa_add_simulation name labels)
 endfunction()
 
 hansa_add_simulation("regression seeds" fast --list ${CMAKE_SOURCE_DIR}/sim/regressions.txt)
-hansa_add_simulation("200 single-node seeds" "" --seeds 200 --from 1)
-hansa_add_simulation("cluster seeds 1-150" "" --cluster --seeds 150 --from 1)
-hansa_add_simulation("cluster seeds 151-300" "" --cluster --seeds 150 --from 151)
-hansa_add_simulation("50 seeds against the reference registry" "" --oracle --seeds 50 --from 1)
+# ./dev test --nightly=seeds runs thousands of seeds.
+hansa_add_simulation("100 single-node seeds" "" --seeds 100 --from 1)
+hansa_add_simulation("125 cluster seeds" "" --cluster --seeds 125 --from 1)
+hansa_add_simulation("20 seeds against the reference registry" "" --oracle --seeds 20 --from 1)
 # A sanitizer replaces the heap that this test measures.
 hansa_add_simulation("memory use stays constant" release-only --memory --seeds 1)
