@@ -10,8 +10,9 @@
 
 namespace hansa::auth {
 
-enum class Action : std::uint8_t { read, create, update, remove };
-std::string_view to_string(Action action);  // Returns zot's name: read, create, update or delete.
+// detect_collision is granted like the other actions, but it restricts the caller. See detects_collisions().
+enum class Action : std::uint8_t { read, create, update, remove, detect_collision };
+std::string_view to_string(Action action);  // Returns zot's name, such as "delete".
 
 struct Identity {
   std::string user;  // Empty for an anonymous caller.
@@ -25,6 +26,9 @@ class AccessPolicy {
   virtual ~AccessPolicy() = default;
   virtual bool allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const = 0;
   virtual bool is_admin(const Identity& caller) const = 0;
+  virtual bool allows_catalog(const Identity& /*caller*/) const { return true; }
+  // Returns true if the caller must not delete a manifest by its digest while it has several tags.
+  virtual bool detects_collisions(const Identity& /*caller*/, const oci::RepositoryName&) const { return false; }
 };
 
 // Returns the policy used when accessControl is absent, which allows every action.
@@ -43,6 +47,10 @@ class Access {
     return may(Action::create, repository) || may(Action::update, repository);
   }
   bool is_admin() const { return policy_->is_admin(identity_); }
+  bool may_list_catalog() const { return policy_->allows_catalog(identity_); }
+  bool detects_collisions(const oci::RepositoryName& repository) const {
+    return policy_->detects_collisions(identity_, repository);
+  }
 
   // Returns the caller's network (http::client_network), or an empty string if it is unknown. It grants no rights.
   // Per-client limits use it for anonymous callers.

@@ -5,6 +5,26 @@
 namespace hansa::auth {
 namespace {
 
+constexpr std::string_view user_placeholder = "${username}";
+
+// Returns whether `pattern` takes precedence over `other` if both match.
+bool precedes(std::string_view pattern, std::string_view other) {
+  return pattern.size() != other.size() ? pattern.size() > other.size() : pattern < other;
+}
+
+// Other names could reach into another user's namespace or add wildcards to a pattern.
+bool is_repository_component(std::string_view user) {
+  return !user.empty() && !user.contains('/') && oci::RepositoryName::parse(user).has_value();
+}
+
+std::string with_user(std::string pattern, std::string_view user) {
+  for (auto at = pattern.find(user_placeholder); at != std::string::npos; at = pattern.find(user_placeholder, at)) {
+    pattern.replace(at, user_placeholder.size(), user);
+    at += user.size();
+  }
+  return pattern;
+}
+
 bool same_group(std::string_view a, std::string_view b) {
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; };
   return std::ranges::equal(a, b, {}, lower, lower);
@@ -41,15 +61,27 @@ std::string_view to_string(Action action) {
     case Action::create: return "create";
     case Action::update: return "update";
     case Action::remove: return "delete";
+    case Action::detect_collision: return "detectManifestCollision";
   }
   return "unknown";
 }
 
 std::optional<Action> parse_action(std::string_view text) {
-  for (const Action action : {Action::read, Action::create, Action::update, Action::remove}) {
+  for (const Action action : {Action::read, Action::create, Action::update, Action::remove, Action::detect_collision}) {
     if (text == to_string(action)) return action;
   }
   return std::nullopt;
+}
+
+Result<void> check_repository_pattern(std::string_view pattern) {
+  for (auto at = pattern.find(user_placeholder); at != pattern.npos; at = pattern.find(user_placeholder, at + 1)) {
+    const std::size_t end = at + user_placeholder.size();
+    if ((at == 0 || pattern[at - 1] == '/') && (end == pattern.size() || pattern[end] == '/')) continue;
+    return make_error(ErrorCode::invalid, Subject::config,
+                      "${username} must be a whole path component, as in \"users/${username}/**\"");
+  }
+  HANSA_CHECK(oci::Glob::compile(pattern));
+  return {};
 }
 
 std::shared_ptr<const AccessPolicy> allow_everything() {
@@ -59,26 +91,58 @@ std::shared_ptr<const AccessPolicy> allow_everything() {
 Result<std::shared_ptr<const ConfiguredPolicy>> ConfiguredPolicy::make(PolicyOptions options) {
   std::shared_ptr<ConfiguredPolicy> policy(new ConfiguredPolicy(std::move(options)));
   for (const auto& repository : policy->options_.repositories) {
-    HANSA_TRY(auto glob, oci::Glob::compile(repository.pattern));
+    HANSA_CHECK(check_repository_pattern(repository.pattern));
+    std::optional<oci::Glob> glob;
+    if (repository.pattern.contains(user_placeholder)) {
+      policy->has_user_patterns_ = true;
+    } else {
+      HANSA_TRY(glob, oci::Glob::compile(repository.pattern));
+    }
     policy->entries_.push_back({std::move(glob), repository});
   }
-  std::ranges::sort(policy->entries_, [](const Entry& a, const Entry& b) {
-    const auto& x = a.policy.pattern;
-    const auto& y = b.policy.pattern;
-    return x.size() != y.size() ? x.size() > y.size() : x < y;
-  });
+  std::ranges::sort(policy->entries_,
+                    [](const Entry& a, const Entry& b) { return precedes(a.policy.pattern, b.policy.pattern); });
   return policy;
 }
 
+bool ConfiguredPolicy::pattern_grants(const Identity& caller, Action action,
+                                      const oci::RepositoryName& repository) const {
+  const auto fixed = std::ranges::find_if(
+      entries_, [&repository](const Entry& e) { return e.glob && e.glob->matches(repository.text()); });
+  const RepositoryPolicy* best = fixed == entries_.end() ? nullptr : &fixed->policy;
+  if (has_user_patterns_ && is_repository_component(caller.user)) {
+    std::string best_pattern = best == nullptr ? std::string() : best->pattern;
+    for (const Entry& entry : entries_) {
+      if (entry.glob) continue;
+      std::string pattern = with_user(entry.policy.pattern, caller.user);
+      if (!precedes(pattern, best_pattern)) continue;
+      const auto glob = oci::Glob::compile(pattern);
+      // A long name can make the pattern too long. Skipping it would let a wider pattern apply.
+      if (!glob) return false;
+      if (!glob->matches(repository.text())) continue;
+      best = &entry.policy;
+      best_pattern = std::move(pattern);
+    }
+  }
+  return best != nullptr && decide(*best, caller, action);
+}
+
 bool ConfiguredPolicy::allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const {
-  const auto entry =
-      std::ranges::find_if(entries_, [&repository](const Entry& e) { return e.glob.matches(repository.text()); });
-  if (entry != entries_.end() && decide(entry->policy, caller, action)) return true;
+  if (pattern_grants(caller, action, repository)) return true;
   return options_.admin.actions.has(action) && applies_to(options_.admin, caller);
 }
 
 bool ConfiguredPolicy::is_admin(const Identity& caller) const {
   return applies_to(options_.admin, caller);
+}
+
+bool ConfiguredPolicy::allows_catalog(const Identity& caller) const {
+  return options_.anonymous_catalog || !caller.anonymous();
+}
+
+// As in zot, admins are exempt, whatever adminPolicy lists.
+bool ConfiguredPolicy::detects_collisions(const Identity& caller, const oci::RepositoryName& repository) const {
+  return !is_admin(caller) && pattern_grants(caller, Action::detect_collision, repository);
 }
 
 std::vector<std::string> ConfiguredPolicy::groups_of(const std::string& user) const {
@@ -139,6 +203,8 @@ std::string ConfiguredPolicy::canonical() const {
   }
   add(out, options_.metrics_users);
   out += options_.metrics_anonymous ? "1" : "0";
+  // The default adds nothing, so that the encoding equals that of versions without this setting.
+  if (!options_.anonymous_catalog) out += ";no anonymous catalog";
   return out;
 }
 

@@ -5,6 +5,10 @@
 // users, or through anonymousPolicy for anonymous callers. In addition, admins may always perform adminPolicy's
 // actions.
 //
+// A component "${username}" in a pattern stands for the caller's name, which is inserted before the lengths are
+// compared. A pattern that spells the name out takes precedence over the same pattern with the placeholder. Patterns
+// with the placeholder do not exist for anonymous callers, or for names that are not a valid repository component.
+//
 // Authenticated users do not inherit anonymousPolicy. A grant to the user "" applies to anonymous callers.
 #pragma once
 
@@ -20,8 +24,11 @@
 
 namespace hansa::auth {
 
-// Parses "read", "create", "update" or "delete". Returns nullopt for anything else.
+// Parses zot's name of an action. Returns nullopt for anything else.
 std::optional<Action> parse_action(std::string_view text);
+
+// Fails with invalid(config) if `pattern` is malformed or has "${username}" in only a part of a component.
+Result<void> check_repository_pattern(std::string_view pattern);
 
 struct ActionSet {
   std::uint8_t bits = 0;
@@ -50,6 +57,7 @@ struct PolicyOptions {
   std::map<std::string, std::vector<std::string>> groups;  // Maps a group name to its users.
   std::vector<std::string> metrics_users;
   bool metrics_anonymous = false;
+  bool anonymous_catalog = true;  // Whether anonymous callers may list the repositories that they may read.
 };
 
 // Immutable and thread-safe.
@@ -60,6 +68,8 @@ class ConfiguredPolicy final : public AccessPolicy {
 
   bool allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const override;
   bool is_admin(const Identity& caller) const override;
+  bool allows_catalog(const Identity& caller) const override;
+  bool detects_collisions(const Identity& caller, const oci::RepositoryName& repository) const override;
 
   std::vector<std::string> groups_of(const std::string& user) const;  // Sorted by name.
   // Returns true if any pattern has an anonymousPolicy.
@@ -74,13 +84,16 @@ class ConfiguredPolicy final : public AccessPolicy {
 
  private:
   struct Entry {
-    oci::Glob glob;
+    std::optional<oci::Glob> glob;  // Absent if the pattern depends on the caller's name.
     RepositoryPolicy policy;
   };
   explicit ConfiguredPolicy(PolicyOptions options) : options_(std::move(options)) {}
+  // Returns whether the pattern that applies to the repository grants the action.
+  bool pattern_grants(const Identity& caller, Action action, const oci::RepositoryName& repository) const;
 
   PolicyOptions options_;
   std::vector<Entry> entries_;  // Longest pattern first.
+  bool has_user_patterns_ = false;
 };
 
 }  // namespace hansa::auth

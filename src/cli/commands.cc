@@ -13,6 +13,7 @@
 #include "cli/cluster_commands.h"
 #include "cli/command_parts.h"
 #include "cli/gc_command.h"
+#include "cli/healthcheck_command.h"
 #include "cli/help.h"
 #include "config/check.h"
 #include "config/key_table.h"
@@ -361,13 +362,13 @@ int import_command(const ImportArguments& arguments) {
 
 // Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
 std::optional<std::string> unknown_command(int argc, char** argv) {
-  const std::vector<std::string> known{"serve",  "verify", "schema",  "scrub",   "gc",
-                                       "backup", "import", "version", "cluster", "mirrors"};
+  const std::vector<std::string> known{"serve",  "verify",  "schema",  "scrub",   "gc",          "backup",
+                                       "import", "version", "cluster", "mirrors", "healthcheck", "ready"};
   if (argc < 2 || argv[1][0] == '-' || std::ranges::find(known, argv[1]) != known.end()) return std::nullopt;
   const std::string near = config::nearest(argv[1], known);
-  const std::string hint =
-      near.empty() ? "the commands are serve, verify, schema, scrub, gc, backup, import, version, cluster and mirrors"
-                   : "did you mean \"" + near + "\"?";
+  const std::string hint = near.empty() ? "the commands are serve, verify, healthcheck, schema, scrub, gc, backup, "
+                                          "import, version, cluster and mirrors"
+                                        : "did you mean \"" + near + "\"?";
   return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
 }
 
@@ -403,6 +404,7 @@ int run_command_line(int argc, char** argv) {
   ClusterArguments cluster;
   GcArguments gc;
   BackupArguments backup;
+  HealthcheckArguments healthcheck;
   bool show_version = false;
   app.add_flag("-v,--version", show_version, "Print the version");
   auto* serve_command = app.add_subcommand("serve", "Run the registry")->footer(serve_help);
@@ -419,6 +421,7 @@ int run_command_line(int argc, char** argv) {
   std::uint64_t scrub_rate = 0;
   scrub_command->add_option("--rate", scrub_rate, "Maximum read rate in MiB per second (default 0: unlimited)")
       ->check(CLI::Range(std::uint64_t{0}, max_scrub_rate));
+  add_healthcheck_command(app, healthcheck);
   add_gc_command(app, gc);
   add_backup_command(app, backup);
   auto* version_command = app.add_subcommand("version", "Print the version")->footer("");
@@ -439,6 +442,7 @@ int run_command_line(int argc, char** argv) {
   if (cluster_command->parsed() || cluster.mirrors->parsed()) return run_cluster_command(cluster);
   if (verify_command->parsed()) return verify(file);
   if (scrub_command->parsed()) return scrub(file, scrub_rate * MiB);
+  if (healthcheck.command->parsed()) return run_healthcheck_command(healthcheck);
   if (gc.command->parsed()) return run_gc_command(gc);
   if (backup.command->parsed()) return run_backup_command(backup);
   if (import->parsed()) return import_command(arguments);

@@ -26,6 +26,15 @@ inline constexpr const char* verify_help = R"(Reports every error in the file, a
 Example:
   hansa verify config.json)";
 
+inline constexpr const char* healthcheck_help =
+    R"(Sends one request and exits with code 0 if the status is 2xx, and with code 1 otherwise.
+A wildcard address in the configuration is replaced by the loopback address. For a private CA,
+set SSL_CERT_FILE.
+
+Examples:
+  hansa healthcheck config.json
+  hansa healthcheck --endpoint livez --url https://registry.example)";
+
 inline constexpr const char* schema_help = R"(Example:
   hansa schema > hansa.schema.json)";
 

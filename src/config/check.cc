@@ -49,8 +49,10 @@ bool switched_off(const Value& value) {
 }
 
 // Returns whether `value` leaves a feature turned off, so that it is acceptable for an unimplemented key.
-bool is_disabled(const Value& value, const Key& key) {
-  if (value.kind == Value::Kind::null || switched_off(value)) return true;
+bool is_disabled(const Value& value, const Schema& schema) {
+  const Key& key = *schema.key;
+  // In a free-form object such as storageDriver, zot gives "enable" no meaning.
+  if (value.kind == Value::Kind::null || (schema.children.contains("enable") && switched_off(value))) return true;
   if (value.kind == Value::Kind::list) return value.items.empty() && key.path != "cluster.members";
   const bool empty_map = value.kind == Value::Kind::map && key.type == Type::map && value.fields.empty();
   if (empty_map) return true;
@@ -85,7 +87,7 @@ class Checker {
   // If `quiet` is set, a parent is disabled or already reported, so only unknown keys and wrong types are reported.
   Value any(const Value& value, const Schema& schema, const std::string& path, bool quiet) {
     const Key& key = *schema.key;
-    if (!quiet && key.state == State::not_built && !is_disabled(value, key)) {
+    if (!quiet && key.state == State::not_built && !is_disabled(value, schema)) {
       problems_.error(path, "not implemented yet; remove it" + off_switch(schema) + access_warning(path));
       quiet = true;
     }

@@ -13,6 +13,23 @@
 namespace hansa::config {
 namespace {
 
+std::optional<maintenance::TimeWindow> read_gc_window(const Reader& in, Problems& problems) {
+  constexpr std::string_view key = "storage.gcTimeWindow";
+  const std::string text = in.text(key);
+  if (text.empty()) return std::nullopt;
+  const auto window = maintenance::parse_time_window(text);
+  if (!window) problems.error(key, "must be two different times in UTC like \"22:00-06:00\", not \"" + text + "\"");
+  if (!in.flag("storage.gc")) problems.warn(key, "has no effect while storage.gc is false");
+  return window;
+}
+
+// Reads a timeout for which, as in zot, zero and negative values mean no limit.
+io::Duration read_timeout(const Reader& in, std::string_view key) {
+  constexpr io::Duration no_limit = std::chrono::hours(24 * 365);
+  const io::Duration timeout = in.duration(key);
+  return timeout <= io::Duration::zero() ? no_limit : std::min(timeout, no_limit);
+}
+
 Storage read_storage(const Reader& in, Problems& problems) {
   Storage out;
   const std::string root = in.text("storage.rootDirectory");
@@ -25,6 +42,8 @@ Storage read_storage(const Reader& in, Problems& problems) {
   out.gc = in.flag("storage.gc");
   out.gc_delay = in.duration("storage.gcDelay");
   out.gc_interval = in.duration("storage.gcInterval");
+  out.gc_window = read_gc_window(in, problems);
+  out.hydrate_blobs = in.flag("storage.hydrateBlobOnRead");
   out.verify_every = in.duration("storage.verifyEvery");
   for (const char* key : {"storage.gcDelay", "storage.gcInterval", "storage.verifyEvery"}) {
     if (in.duration(key) < io::Duration::zero()) problems.error(key, "must not be negative");
@@ -45,6 +64,8 @@ Storage read_storage(const Reader& in, Problems& problems) {
       problems.warn(key, "is raised to " + format_duration(maintenance::smallest_grace));
     }
   }
+  // Without this, the node would take a delay of zero to mean gcDelay.
+  out.retention.delay = std::max(out.retention.delay, maintenance::smallest_grace);
   if (!out.gc && in.has("storage.retention")) {
     problems.warn("storage.retention", "has no effect while storage.gc is false");
   }
@@ -136,9 +157,8 @@ Http read_http(const Reader& in, Problems& problems) {
   out.external_url = read_external_url(in, problems);
   out.realm = in.text("http.realm");
   if (out.realm.empty()) out.realm = Http{}.realm;
-  out.transfer_timeout = std::max(in.duration("http.readTimeout"), in.duration("http.writeTimeout"));
-  constexpr io::Duration no_limit = std::chrono::hours(24 * 365);
-  if (out.transfer_timeout <= io::Duration::zero()) out.transfer_timeout = no_limit;
+  out.transfer_timeout = std::max(read_timeout(in, "http.readTimeout"), read_timeout(in, "http.writeTimeout"));
+  out.shutdown_timeout = read_timeout(in, "http.shutdownTimeout");
   for (const auto& name : in.texts("http.compat")) {
     if (name != "docker2s2") problems.error("http.compat", "\"" + name + "\" is unknown; the only value is docker2s2");
   }
@@ -206,6 +226,8 @@ void read_extensions(const Reader& in, Config& out, Problems& problems) {
   const io::Duration interval = in.duration("extensions.scrub.interval");
   if (!in.flag("extensions.scrub.enable")) {
     out.scrub_interval = std::nullopt;
+  } else if (interval == io::Duration::zero()) {
+    out.scrub_interval = std::chrono::hours(24);  // As in zot, zero selects the key's default.
   } else if (interval < min_scrub_interval) {
     problems.warn("extensions.scrub.interval", "is raised to " + format_duration(min_scrub_interval));
     out.scrub_interval = min_scrub_interval;

@@ -15,6 +15,7 @@
 #include "config/retention.h"
 #include "http/server/server.h"
 #include "io/time.h"
+#include "maintenance/gc/time_window.h"
 
 namespace hansa::config {
 
@@ -28,6 +29,8 @@ struct Storage {
   bool gc = true;
   io::Duration gc_delay = std::chrono::hours(1);
   io::Duration gc_interval = std::chrono::hours(1);
+  std::optional<maintenance::TimeWindow> gc_window;
+  bool hydrate_blobs = false;
   io::Duration verify_every = std::chrono::hours(24);
   RetentionSection retention{.delay = std::chrono::hours(1), .rules = {}, .canonical = {}};
 };
@@ -38,6 +41,7 @@ struct Http {
   std::string allow_origin;
   std::string external_url;  // http(s)://host[:port][/path] without a final slash, or empty if unset.
   io::Duration transfer_timeout = std::chrono::seconds(60);
+  io::Duration shutdown_timeout = std::chrono::seconds(30);
   std::optional<http::TlsFiles> tls;
   Limits limits;
   std::string realm = "Authorization Required";

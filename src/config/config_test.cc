@@ -156,14 +156,14 @@ TEST(Config, ErrorsNameTheKeyAndTheRemedy) {
       {with(R"(,"cluster":{"tls":{"cert":"a"}})"), {"cluster.tls", "cert and key"}},
       {with(R"(,"http":{"accessControl":{"repositories":{"a[":{"anonymousPolicy":["read"]}}}})"), {"a[", "pattern"}},
       {with(R"(,"http":{"accessControl":{"repositories":{"**":{"anonymousPolicy":["write"]}}}})"),
-       {"http.accessControl.repositories.**.anonymousPolicy", "\"write\"", "read, create, update and delete"}},
+       {"http.accessControl.repositories.**.anonymousPolicy", "\"write\"", "read, create, update, delete"}},
       {with(R"(,"http":{"accessControl":{"repositories":{"**":{"defaultPolicy":["read"]}}}})"),
        {"http.accessControl", "no way to log in"}},
       {R"({"storage":{"rootDirectory":"/d","gcDelay":"-1h"}})", {"storage.gcDelay", "negative"}},
       {R"({"storage":{"rootDirectory":"/d","gcInterval":"0"}})", {"storage.gcInterval", "not implemented yet"}},
       {R"({"storage":{"rootDirectory":"/d","maxRepos":5}})", {"storage.maxRepos: not implemented yet"}},
-      {R"({"storage":{"rootDirectory":"/d","gcTimeWindow":"01:00-02:00"}})",
-       {"storage.gcTimeWindow: not implemented yet"}},
+      {R"({"storage":{"rootDirectory":"/d","gcTimeWindow":"01:00-01:00"}})",
+       {"storage.gcTimeWindow: must be two different times"}},
       {R"({"storage":{"rootDirectory":"/d","subPaths":{"/a":{"rootDirectry":"/b"}}}})",
        {"storage.subPaths: not implemented yet", "storage.subPaths./a.rootDirectry: unknown key", "\"rootDirectory\""}},
   };
@@ -201,6 +201,14 @@ TEST(Config, WarnsAboutSettingsWithoutEffect) {
     EXPECT_THAT(all, HasSubstr(part));
   }
   EXPECT_EQ(config.scrub_interval, min_scrub_interval);
+}
+
+TEST(Config, ZeroMeansWhatItMeansInZot) {
+  const Config config = accepted(R"({"storage":{"rootDirectory":"/d"},"http":{"readTimeout":0,"shutdownTimeout":"0s"},)"
+                                 R"("extensions":{"scrub":{"interval":0}}})");
+  EXPECT_GT(config.http.transfer_timeout, std::chrono::days(100));
+  EXPECT_GT(config.http.shutdown_timeout, std::chrono::days(100));
+  EXPECT_EQ(config.scrub_interval, std::chrono::hours(24));
 }
 
 // Uses the example from zot's documentation.

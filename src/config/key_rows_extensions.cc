@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 93> extension_rows =
+const std::array<Key, 103> extension_rows =
   {{
     {"extensions", object, built, "", "Features beyond the OCI distribution specification"},
     {"extensions.metrics", object, built, "", "Prometheus metrics; not served if this section is absent"},
@@ -22,6 +22,10 @@ const std::array<Key, 93> extension_rows =
     {"extensions.search.cve.trivy.dbRepository", text, not_built, "", "Repository of Trivy's database"},
     {"extensions.search.cve.trivy.javaDBRepository", text, not_built, "", "Repository of Trivy's Java database"},
     {"extensions.search.cve.trivy.vulnSeveritySources", texts, not_built, "", "Sources of severity ratings"},
+    {"extensions.search.cve.trivy.ignoreFile", text, not_built, "", "File with the findings to ignore"},
+    {"extensions.search.cve.trivy.detectionPriority", text, not_built, "precise", "precise or comprehensive"},
+    {"extensions.search.cve.trivy.scanRemovedPkgs", boolean, not_built, "", "Scan packages that a later layer deletes"},
+    {"extensions.search.cve.trivy.includeDevDeps", boolean, not_built, "", "Scan development dependencies"},
     {"extensions.search.cve.trivy.sbom", object, not_built, "", "Bills of materials"},
     {"extensions.search.cve.trivy.sbom.enable", boolean, not_built, "", "Generate bills of materials"},
     {"extensions.search.cve.trivy.sbom.format", text, not_built, "", "spdx-json or cyclonedx"},
@@ -37,6 +41,10 @@ const std::array<Key, 93> extension_rows =
     {"extensions.sync.registries", objects, not_built, "", "Upstream registries"},
     {"extensions.sync.registries.urls", texts, not_built, "", "Addresses"},
     {"extensions.sync.registries.onDemand", boolean, not_built, "", "Fetch images when clients request them"},
+    {"extensions.sync.registries.onDemandInBackground", boolean, not_built, "", "Answer 404 and fetch afterwards"},
+    {"extensions.sync.registries.stream", boolean, not_built, "", "Serve an image while it is being fetched"},
+    {"extensions.sync.registries.maxConcurrentStreams", integer, not_built, "32", "Maximum blobs streamed at once"},
+    {"extensions.sync.registries.platforms", texts, not_built, "", "Platforms to mirror periodically"},
     {"extensions.sync.registries.pollInterval", duration, not_built, "", "Fetch periodically"},
     {"extensions.sync.registries.content", objects, not_built, "", "Content to mirror"},
     {"extensions.sync.registries.content.prefix", text, not_built, "", "Pattern of repositories"},
@@ -84,6 +92,8 @@ const std::array<Key, 93> extension_rows =
     {"extensions.trust.notation", boolean, not_built, "", "notation"},
     {"extensions.events", object, not_built, "", "Send notifications of changes"},
     {"extensions.events.enable", boolean, not_built, "", "Enable this extension"},
+    {"extensions.events.source", text, not_built, "", "Source attribute of the notifications"},
+    {"extensions.events.typePrefix", text, not_built, "", "First part of each notification type"},
     {"extensions.events.sinks", objects, not_built, "", "Receivers of the notifications"},
     {"extensions.events.sinks.type", text, not_built, "", "http or nats"},
     {"extensions.events.sinks.address", text, not_built, "", "Address"},

@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 120> http_rows =
+const std::array<Key, 125> http_rows =
   {{
     {"http", object, built, "", "The HTTP listener and access to it"},
     {"http.address", text, built, "127.0.0.1", "Address to listen on; an empty string means all addresses"},
@@ -13,9 +13,11 @@ const std::array<Key, 120> http_rows =
     {"http.allowOrigin", text, built, "", "CORS origin whose web pages may push and delete; empty allows none"},
     {"http.realm", text, built, "Authorization Required", "Realm that clients show when they ask for a password"},
     {"http.readTimeout", duration, built, "60s",
-     "Maximum idle time of a transfer; the larger of readTimeout and writeTimeout applies"},
+     "Maximum idle time of a transfer; 0 means unlimited; the longer of readTimeout and writeTimeout applies"},
     {"http.writeTimeout", duration, built, "60s",
-     "Maximum idle time of a transfer; the larger of readTimeout and writeTimeout applies"},
+     "Maximum idle time of a transfer; 0 means unlimited; the longer of readTimeout and writeTimeout applies"},
+    {"http.shutdownTimeout", duration, built, "30s",
+     "Time that running requests get to finish when the server stops; 0 means unlimited"},
     {"http.compat", texts, built, "", "The only value is docker2s2; Docker manifests are accepted even without it"},
     {"http.tls", object, built, "", "Serve HTTPS"},
     {"http.tls.cert", text, built, "", "Certificate chain file (PEM)"},
@@ -93,6 +95,7 @@ const std::array<Key, 120> http_rows =
     {"http.auth.openid.providers.*.clientid", text, not_built, "", "Client"},
     {"http.auth.openid.providers.*.clientsecret", text, not_built, "", "Secret"},
     {"http.auth.openid.providers.*.issuer", text, not_built, "", "Address"},
+    {"http.auth.openid.providers.*.discoveryurl", text, not_built, "", "Address of the discovery document"},
     {"http.auth.openid.providers.*.keypath", text, not_built, "", "Key"},
     {"http.auth.openid.providers.*.authurl", text, not_built, "", "Address of the login"},
     {"http.auth.openid.providers.*.tokenurl", text, not_built, "", "Address of the tokens"},
@@ -102,6 +105,8 @@ const std::array<Key, 120> http_rows =
     {"http.auth.openid.providers.*.claimMapping.groups", text, not_built, "", "Claim of the groups"},
     {"http.auth.openid.callbackAllowOrigins", texts, not_built, "", "Origins to which a login may redirect"},
     {"http.auth.sessionKeysFile", text, not_built, "", "Keys of the cookies"},
+    {"http.auth.sessionHashKey", free, not_built, "", "Key that signs the cookies"},
+    {"http.auth.sessionEncryptKey", free, not_built, "", "Key that encrypts the cookies"},
     {"http.auth.sessionDriver", free, not_built, "", "Storage for sessions"},
     {"http.auth.secureSession", boolean, not_built, "", "Cookies over TLS only"},
     {"http.auth.mtls", object, built, "", "How a client certificate maps to a user; requires http.tls.cacert"},
@@ -112,6 +117,8 @@ const std::array<Key, 120> http_rows =
     {"http.auth.mtls.dnsSanIndex", integer, not_built, "0", "Index of the DNS name in the certificate"},
     {"http.auth.mtls.emailSanIndex", integer, not_built, "0", "Index of the email address in the certificate"},
     {"http.accessControl", object, built, "", "Permissions of users and groups"},
+    {"http.accessControl.disableAnonymousCatalog", boolean, built, "false",
+     "Require a login for /v2/_catalog; anonymous pulls are not affected"},
     {"http.accessControl.repositories", map, built, "",
      "Permissions by repository pattern; the longest matching pattern applies"},
     {"http.accessControl.repositories.*", object, built, "", "Permissions for one pattern"},
@@ -119,7 +126,7 @@ const std::array<Key, 120> http_rows =
     {"http.accessControl.repositories.*.policies.users", texts, built, "", "Users to which the policy applies"},
     {"http.accessControl.repositories.*.policies.groups", texts, built, "", "Groups to which the policy applies"},
     {"http.accessControl.repositories.*.policies.actions", texts, built, "",
-     "Allowed actions: read, create, update, delete"},
+     "Allowed actions: read, create, update, delete, detectManifestCollision"},
     {"http.accessControl.repositories.*.policies.conditions", objects, not_built, "", "Further conditions"},
     {"http.accessControl.repositories.*.policies.conditions.expression", text, not_built, "", "Expression"},
     {"http.accessControl.repositories.*.policies.conditions.message", text, not_built, "",

@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 47> storage_rows =
+const std::array<Key, 49> storage_rows =
   {{
     {"distSpecVersion", text, built, "1.1.1", "Version of the OCI distribution specification; informational only"},
     {"goVersion", text, accepted, "", "No effect; build information that zot writes"},
@@ -16,13 +16,17 @@ const std::array<Key, 47> storage_rows =
     {"storage.gc", boolean, built, "true", "Remove unreferenced content (garbage collection)"},
     {"storage.gcDelay", duration, built, "1h", "Grace period before unreferenced content is removed"},
     {"storage.gcInterval", duration, built, "1h", "Interval between garbage collections"},
-    {"storage.gcTimeWindow", text, not_built, "", "Time of day at which garbage collection may start"},
+    {"storage.gcTimeWindow", text, built, "",
+     "Time of day in UTC during which periodic garbage collection may start, such as 22:00-06:00"},
+    {"storage.hydrateBlobOnRead", boolean, built, "false",
+     "Let HEAD and ranged GET mount a missing blob from a readable repository, if the client has the action create"},
     {"storage.gcMaxSchedulerDelay", duration, accepted, "", "No effect; a setting of zot's scheduler"},
     {"storage.commit", boolean, accepted, "true",
      "No effect, because a push is always durable before it is acknowledged"},
     {"storage.remoteCache", boolean, not_built, "", "Keep metadata in cacheDriver"},
     {"storage.redirectBlobURL", boolean, not_built, "", "Redirect blob requests to the object store"},
     {"storage.maxRepos", integer, not_built, "0", "Maximum number of repositories"},
+    {"storage.maxRepoBytes", integer, not_built, "0", "Maximum size of one repository"},
     {"storage.fastRestart", boolean, accepted, "", "No effect, because startup never scans the content"},
     {"storage.verifyEvery", duration, built, "24h",
      "Age at which a blob's verification expires, so that the blob is hashed again"},

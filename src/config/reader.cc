@@ -18,10 +18,10 @@ auth::ActionSet read_actions(const Value* list, const std::string& path, Problem
     const auto action = auth::parse_action(name);
     if (action) {
       out.add(*action);
-    } else if (name == "detectManifestCollision") {
-      problems.error(path, "the action detectManifestCollision is not implemented yet; remove it");
     } else {
-      problems.error(path, "\"" + name + "\" is not an action; the actions are read, create, update and delete");
+      problems.error(
+          path, "\"" + name +
+                    "\" is not an action; the actions are read, create, update, delete and detectManifestCollision");
     }
   }
   return out;
@@ -44,7 +44,7 @@ auth::RepositoryPolicy read_repository(const std::string& pattern, const Value& 
   }
   out.default_actions = read_actions(value.find("defaultPolicy"), path + ".defaultPolicy", problems);
   out.anonymous_actions = read_actions(value.find("anonymousPolicy"), path + ".anonymousPolicy", problems);
-  if (const auto glob = oci::Glob::compile(pattern); !glob) problems.error(path, glob.error().message);
+  if (const auto valid = auth::check_repository_pattern(pattern); !valid) problems.error(path, valid.error().message);
   return out;
 }
 
@@ -102,7 +102,11 @@ std::shared_ptr<const auth::ConfiguredPolicy> read_policy(const Reader& in, Prob
   }
   if (const Value* admin = in.find("http.accessControl.adminPolicy")) {
     options.admin = read_grant(*admin, "http.accessControl.adminPolicy", problems);
+    if (options.admin.actions.has(auth::Action::detect_collision)) {
+      problems.warn("http.accessControl.adminPolicy.actions", "detectManifestCollision has no effect on admins");
+    }
   }
+  options.anonymous_catalog = !in.flag("http.accessControl.disableAnonymousCatalog");
   if (const Value* groups = in.find("http.accessControl.groups")) {
     for (const auto& [name, group] : groups->fields) options.groups[name] = texts_of(group.find("users"));
   }

@@ -3,9 +3,11 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include "base/bytes.h"
 #include "io/clock.h"
+#include "maintenance/gc/time_window.h"
 #include "maintenance/retention/retention.h"
 
 namespace hansa::maintenance {
@@ -24,6 +26,8 @@ struct Options {
   // How much of the current GC tick had elapsed when the previous process shut down cleanly. Zero in a cluster, where
   // other nodes may have advanced the GC clock since then.
   io::Duration measured{};
+  // When periodic cycles may start (storage.gcTimeWindow). A cycle that has started runs to its end.
+  std::optional<TimeWindow> window = std::nullopt;
 };
 
 // Returns the length of a GC tick: one eighth of the shorter grace period, and at most one hour.

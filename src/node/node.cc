@@ -85,6 +85,7 @@ maintenance::Options RealNode::maintenance_options() const {
   options.collect = options_.gc;
   options.grace = options_.gc_delay;
   options.interval = options_.gc_interval;
+  options.window = options_.gc_window;
   options.untagged_grace = options_.untagged_grace;
   options.retention = options_.retention;
   options.scrub_interval = options_.scrub_interval;

@@ -31,6 +31,7 @@
 #include "io/task.h"
 #include "io/traffic.h"
 #include "maintenance/gc/gc_restore.h"
+#include "maintenance/gc/time_window.h"
 #include "maintenance/retention/retention.h"
 #include "meta/etcd/store.h"
 #include "meta/feed.h"
@@ -119,6 +120,8 @@ struct Options {
   io::Duration verify_every = std::chrono::hours(24);
   io::Duration untagged_grace{};  // The grace period of unreferenced manifests. 0 means `gc_delay`.
   maintenance::Retention retention = {};
+  std::optional<maintenance::TimeWindow> gc_window = std::nullopt;  // When periodic collection may start.
+
   io::Duration scrub_interval{};                        // 0 disables periodic scrubs.
   std::size_t max_uploads = registry::default_uploads;  // Open upload sessions.
   // Per user or address. 0 means no limit.

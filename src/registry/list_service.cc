@@ -55,6 +55,9 @@ io::Task<Result<ListService::TagList>> ListService::read_tags(oci::RepositoryNam
 }
 
 io::Task<Result<NameList>> ListService::repositories(auth::Access who, Page page) {
+  if (!who.may_list_catalog()) {
+    co_return make_error(ErrorCode::denied, Subject::request, "anonymous clients may not list the repositories");
+  }
   const std::size_t limit = name_limit(page);
   NameList list;
   std::string after = page.after;

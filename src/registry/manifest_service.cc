@@ -25,6 +25,17 @@ std::vector<oci::Tag> distinct_tags(const ManifestPush& push) {
   return tags;
 }
 
+// Fails if deleting the manifest would delete more than one tag. A push that adds a tag after this check conflicts with
+// the deletion's commit, which is then planned again.
+Result<void> require_no_tag_collision(const catalog::Planning& planning, const oci::RepositoryName& repository,
+                                      const oci::Digest& digest) {
+  HANSA_TRY(const auto tags, planning.view.tags_of(repository, digest, 2));
+  if (tags.size() < 2) return {};
+  return make_error(ErrorCode::exists, Subject::manifest,
+                    "the manifest " + digest.text() + " has several tags, including " + tags[0].text() + " and " +
+                        tags[1].text() + "; delete the tags first (detectManifestCollision)");
+}
+
 // Computes the digest of `body`. For a push by digest, fails if the two digests differ.
 Result<oci::Digest> verified_digest(const ManifestPush& push, const std::string& body) {
   const auto* expected = std::get_if<oci::Digest>(&push.reference);
@@ -155,9 +166,12 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
 io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::RepositoryName repository,
                                                oci::Reference reference) {
   HANSA_CO_CHECK(require(who, auth::Action::remove, repository));
-  catalog::Planner plan = [repository, reference](const catalog::Planning& planning) {
+  const bool detect = who.detects_collisions(repository);
+  catalog::Planner plan = [repository, reference, detect](const catalog::Planning& planning) -> Result<catalog::Plan> {
     if (const auto* tag = std::get_if<oci::Tag>(&reference)) return plan_delete_tag(planning, repository, *tag);
-    return plan_delete_manifest(planning, repository, std::get<oci::Digest>(reference));
+    const auto& digest = std::get<oci::Digest>(reference);
+    if (detect) HANSA_CHECK(require_no_tag_collision(planning, repository, digest));
+    return plan_delete_manifest(planning, repository, digest);
   };
   auto done = co_await deps_.deleter.submit(repository, std::move(plan));
   if (done) co_return Result<void>{};

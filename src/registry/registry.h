@@ -156,7 +156,8 @@ class Registry {
                                                          oci::Reference reference) = 0;
   virtual io::Task<Result<ManifestPushed>> put_manifest(auth::Access who, oci::RepositoryName repository,
                                                         ManifestPush push) = 0;
-  // Deletes a tag or, given a digest, the manifest with all its tags.
+  // Deletes a tag or, given a digest, the manifest with all its tags. Fails with exists if there are several tags and
+  // the access policy detects collisions.
   virtual io::Task<Result<void>> delete_manifest(auth::Access who, oci::RepositoryName repository,
                                                  oci::Reference reference) = 0;
 

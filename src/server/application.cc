@@ -24,6 +24,7 @@
 #include "server/data_directory.h"
 #include "server/node_numbers.h"
 #include "server/service_manager.h"
+#include "server/socket_activation.h"
 #include "server/start_pages.h"
 #include "server/version.h"
 
@@ -91,6 +92,7 @@ bool needs_restart(const config::Config& a, const config::Config& b) {
          a.http.external_url != b.http.external_url || a.http.transfer_timeout != b.http.transfer_timeout ||
          a.http.limits != b.http.limits || !same_tls || a.log_output != b.log_output ||
          a.audit_output != b.audit_output || a.metrics_path != b.metrics_path || a.scrub_interval != b.scrub_interval ||
+         a.storage.gc_window != b.storage.gc_window || a.http.shutdown_timeout != b.http.shutdown_timeout ||
          a.cluster != b.cluster;
 }
 
@@ -118,6 +120,7 @@ node::Options node_options(const config::Config& config) {
   options.gc = config.storage.gc;
   options.gc_delay = config.storage.gc_delay;
   options.gc_interval = config.storage.gc_interval;
+  options.gc_window = config.storage.gc_window;
   options.untagged_grace = config.storage.retention.delay;
   options.retention = config.storage.retention.rules;
   options.verify_every = config.storage.verify_every;
@@ -137,6 +140,7 @@ Application::~Application() {
 Result<void> Application::start() {
   for (const auto& warning : config_.warnings)
     log_.warn("configuration warning", {{"path", config_.file}, {"warning", warning}});
+  HANSA_TRY(inherited_socket_, activated_socket(config_.http.port, log_));
   if (!config_.audit_output.empty()) {
     HANSA_TRY(audit_, ServerLog::open(clock_, {.level = LogLevel::info, .file = config_.audit_output, .text = false}));
   }
@@ -269,6 +273,8 @@ void Application::serve_api() {
                                      .external_url = config_.http.external_url},
                          .cluster = [this] { return node_->cluster_status(); },
                          .audit = audit_.get()};
+  hydrate_blobs_ = config_.storage.hydrate_blobs;
+  services.hydrate_blobs = [this] { return hydrate_blobs_.load(); };
   ready_ = true;
   startup_.finish(api::make_handler(std::move(services), api::distribution::routes()));
 }
@@ -278,7 +284,9 @@ Result<void> Application::listen() {
   // As in zot, "0.0.0.0" includes all IPv6 addresses.
   options.address = config_.http.address == "0.0.0.0" ? "" : config_.http.address;
   options.port = config_.http.port;
+  options.inherited_socket = inherited_socket_;
   options.tls = config_.http.tls;
+  options.limits.drain_timeout = config_.http.shutdown_timeout;
   options.limits.transfer_timeout = config_.http.transfer_timeout;
   options.limits.min_progress = http::client_min_progress;
   options.limits.connections = limits_.limits.connections;
@@ -365,6 +373,7 @@ void Application::reload() {
         config_.http.htpasswd = fresh->http.htpasswd;
         config_.http.fail_delay = fresh->http.fail_delay;
       }
+      hydrate_blobs_ = config_.storage.hydrate_blobs = fresh->storage.hydrate_blobs;
       config_.log_level = fresh->log_level;
       log_.set_level(config_.log_level);
     }

@@ -91,7 +91,9 @@ class Application {
   std::unique_ptr<auth::BasicAuthenticator> authenticator_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;
   std::atomic<bool> ready_ = false;
-  io::MonotonicTime extend_from_;  // When to ask the service manager for more startup time next.
+  io::MonotonicTime extend_from_;            // When to ask the service manager for more startup time next.
+  std::optional<int> inherited_socket_;      // Set by socket activation.
+  std::atomic<bool> hydrate_blobs_ = false;  // A copy of the setting for the event loops, because a reload changes it.
   std::unique_ptr<http::Server> server_;
   std::atomic<http::Server*> listening_ = nullptr;  // For the metrics, which are created before the server.
   std::unique_ptr<io::TaskScope> admin_scope_;

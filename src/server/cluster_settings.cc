@@ -49,6 +49,7 @@ std::map<std::string, std::string> rules_of(const config::Config& config) {
       {"storage.retention", fingerprint(config.storage.retention.canonical)},
       {"storage.gcInterval", config::format_duration(config.storage.gc_interval)},
       {"http.accessControl", fingerprint(access)}};
+  if (const auto& window = config.storage.gc_window) rules.emplace("storage.gcTimeWindow", to_string(*window));
   if (!config.cluster.etcd) rules.emplace(managed_etcd::voters_rule, std::to_string(config.cluster.managed.voters));
   return rules;
 }

@@ -151,13 +151,27 @@ http::Response redirect(const Call& call, const registry::BlobRedirect& to, cons
   return response;
 }
 
+// Returns whether a read that failed with `error` should mount the blob from any repository that the client may read,
+// and then try again (storage.hydrateBlobOnRead).
+bool should_hydrate(const Call& call, const Error& error) {
+  const auto& enabled = call.services.hydrate_blobs;
+  return error.code == ErrorCode::not_found && enabled && enabled() &&
+         call.access.may(auth::Action::create, call.repository);
+}
+
 }  // namespace
 
 ResponseTask get_blob(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
-  HANSA_CO_TRY(const auto content,
-               co_await call.services.registry.get_blob(call.access, call.repository, digest, pull_of(call, digest)));
+  registry::Registry& store = call.services.registry;
   const auto& headers = call.request.headers;
+  auto found = co_await store.get_blob(call.access, call.repository, digest, pull_of(call, digest));
+  // As in zot, a GET of the whole blob never mounts it.
+  if (!found && headers.get("Range") && should_hydrate(call, found.error())) {
+    HANSA_CO_TRY(const bool mounted, co_await store.mount_blob(call.access, call.repository, digest, std::nullopt));
+    if (mounted) found = co_await store.get_blob(call.access, call.repository, digest, pull_of(call, digest));
+  }
+  HANSA_CO_TRY(const auto content, std::move(found));
   if (content.elsewhere && !none_match_hits(headers, digest)) co_return redirect(call, *content.elsewhere, digest);
   auto response = blob_response(content.head);
   mark_stale(response, content.head.stale, call.services.metrics);
@@ -190,7 +204,13 @@ ResponseTask get_blob(Call& call) {
 
 ResponseTask head_blob(Call& call) {
   HANSA_CO_TRY(const oci::Digest digest, digest_of(call));
-  HANSA_CO_TRY(const auto head, co_await call.services.registry.head_blob(call.access, call.repository, digest));
+  registry::Registry& store = call.services.registry;
+  auto found = co_await store.head_blob(call.access, call.repository, digest);
+  if (!found && should_hydrate(call, found.error())) {
+    HANSA_CO_TRY(const bool mounted, co_await store.mount_blob(call.access, call.repository, digest, std::nullopt));
+    if (mounted) found = co_await store.head_blob(call.access, call.repository, digest);
+  }
+  HANSA_CO_TRY(const auto head, std::move(found));
   auto response = blob_response(head);
   mark_stale(response, head.stale, call.services.metrics);
   if (none_match_hits(call.request.headers, digest)) {

@@ -55,9 +55,19 @@ Result<std::shared_ptr<TlsContext>> TlsContext::make_client() {
 
 Result<std::shared_ptr<TlsContext>> TlsContext::load_client(const ClientTls& files) {
   HANSA_TRY(auto context, make_client());
-  HANSA_CHECK(check_tls_file("CA", files.ca));
-  if (!trust_tls_file(context->context_, files.ca)) {
-    return bad_tls_file("CA", files.ca, "holds no PEM certificate that can be used: " + tls_error());
+  if (files.trust == ClientTls::Trust::any) {
+    SSL_CTX_set_verify(context->context_, SSL_VERIFY_NONE, nullptr);
+  } else if (files.trust == ClientTls::Trust::system) {
+    if (SSL_CTX_set_default_verify_paths(context->context_) != 1) {
+      return make_error(ErrorCode::io, "the system's CA certificates cannot be loaded: " + tls_error());
+    }
+    // Also trust a server certificate or an intermediate CA that is itself in the store, as Go programs do.
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context->context_), X509_V_FLAG_PARTIAL_CHAIN);
+  } else {
+    HANSA_CHECK(check_tls_file("CA", files.ca));
+    if (!trust_tls_file(context->context_, files.ca)) {
+      return bad_tls_file("CA", files.ca, "holds no PEM certificate that can be used: " + tls_error());
+    }
   }
   if (!files.certificate.empty()) HANSA_CHECK(use_tls_identity(context->context_, files.certificate, files.key));
   return context;

@@ -1,6 +1,7 @@
 #include "http/server/listener.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -99,6 +100,12 @@ std::uint16_t port_of(int descriptor) {
   return peer_address(address).port;
 }
 
+int socket_option(int descriptor, int name) {
+  int value = 0;
+  socklen_t length = sizeof value;
+  return ::getsockopt(descriptor, SOL_SOCKET, name, &value, &length) == 0 ? value : -1;
+}
+
 }  // namespace
 
 PeerAddress peer_address(const sockaddr_storage& from) {
@@ -115,6 +122,32 @@ PeerAddress peer_address(const sockaddr_storage& from) {
     ::inet_ntop(AF_INET6, &v6.sin6_addr, text.data(), text.size());
   }
   return {text.data(), ntohs(v6.sin6_port)};
+}
+
+std::optional<PeerAddress> listening_address(int descriptor) {
+  if (socket_option(descriptor, SO_TYPE) != SOCK_STREAM || socket_option(descriptor, SO_ACCEPTCONN) != 1) {
+    return std::nullopt;
+  }
+  sockaddr_storage address{};
+  socklen_t length = sizeof address;
+  ::getsockname(descriptor, reinterpret_cast<sockaddr*>(&address), &length);
+  if (address.ss_family != AF_INET && address.ss_family != AF_INET6) return std::nullopt;
+  return peer_address(address);
+}
+
+Result<Listeners> share_listener(int descriptor, std::size_t count) {
+  Listeners listeners{.descriptors = {}, .port = port_of(descriptor)};
+  ::fcntl(descriptor, F_SETFL, ::fcntl(descriptor, F_GETFL) | O_NONBLOCK);
+  while (listeners.descriptors.size() < count) {
+    const int copy = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+    if (copy < 0) {
+      const int error = errno;
+      for (const int opened : listeners.descriptors) ::close(opened);
+      return cannot_listen("", listeners.port, error);
+    }
+    listeners.descriptors.push_back(copy);
+  }
+  return listeners;
 }
 
 Result<Listeners> open_listeners(const std::string& address, std::uint16_t port, std::size_t count) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,10 +22,16 @@ struct Listeners {
 // resolution. Errors have Subject::config and suggest a fix.
 Result<Listeners> open_listeners(const std::string& address, std::uint16_t port, std::size_t count);
 
+// Returns `count` duplicates of a listening socket, and makes it non-blocking. `descriptor` stays open.
+Result<Listeners> share_listener(int descriptor, std::size_t count);
+
 struct PeerAddress {
   std::string address;
   std::uint16_t port = 0;
 };
 PeerAddress peer_address(const sockaddr_storage& from);
+
+// Returns the address on which `descriptor` listens, or nullopt if it is not a listening TCP socket.
+std::optional<PeerAddress> listening_address(int descriptor);
 
 }  // namespace hansa::http

@@ -53,7 +53,10 @@ class RealServer final : public Server {
       const MutexLock lock(state_.tls_lock);
       state_.tls = std::move(context);
     }
-    HANSA_TRY(Listeners listeners, open_listeners(state_.options.address, state_.options.port, state_.loops.size()));
+    const ServerOptions& options = state_.options;
+    HANSA_TRY(Listeners listeners, options.inherited_socket
+                                       ? share_listener(*options.inherited_socket, state_.loops.size())
+                                       : open_listeners(options.address, options.port, state_.loops.size()));
     port_ = listeners.port;
     const MutexLock lock(stop_lock_);
     running_ = true;

@@ -63,6 +63,8 @@ struct ServerOptions {
   std::optional<TlsFiles> tls;
   Limits limits;
   io::Traffic* traffic = nullptr;  // Optional counter of body bytes. Must outlive the server.
+  // A listening TCP socket to use instead of `address` and `port`. The server duplicates it and leaves it open.
+  std::optional<int> inherited_socket = std::nullopt;
 };
 
 // Handles a request on the connection's loop. Transport errors (disconnected, timeout) surface when reading

@@ -21,6 +21,8 @@ struct ClientTls {
   std::string ca;           // The CAs that may sign the server's certificate.
   std::string certificate;  // The client's certificate chain. If empty, it presents none.
   std::string key;
+  // Which server certificates are accepted: those signed by `ca`, those that the operating system trusts, or all.
+  enum class Trust : std::uint8_t { ca_file, system, any } trust = Trust::ca_file;
 };
 
 class TlsContext {

@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t scan_rows = 1000;  // Rows that one read transaction examines, so that it stays short (T7).
 constexpr std::size_t blob_page = 500;   // Files that are listed at a time.
 constexpr io::Duration busy_retry_delay = std::chrono::minutes(1);  // After a cycle that did not get the lock.
+// The wall clock may jump while a cycle waits for its time window, so it is read again after this time.
+constexpr io::Duration window_check_interval = std::chrono::minutes(1);
 
 // Returns the text that a dry run prints for `item`, or an empty string if it prints nothing.
 std::string describe_removal(const catalog::SweepItem& item, const oci::RepositoryName& name) {
@@ -31,6 +33,7 @@ io::Task<void> GarbageCollector::run() {
   io::Duration wait = first_wait(options_, options_.interval);
   while (true) {
     auto slept = co_await io::sleep_for(std::exchange(wait, options_.interval));
+    if (slept && options_.window) slept = co_await wait_for_window();
     if (!slept) co_return;
     auto done = options_.retention.dry_run ? co_await log_dry_run() : co_await collect();
     if (done) continue;
@@ -39,6 +42,19 @@ io::Task<void> GarbageCollector::run() {
     if (done.error().code == ErrorCode::conflict) wait = std::min(options_.interval, busy_retry_delay);
     deps_.log.warn("failed to finish a garbage collection cycle; the next cycle will continue the work",
                    {{"error", done.error().message}});
+  }
+}
+
+io::Task<Result<void>> GarbageCollector::wait_for_window() {
+  for (bool first = true;; first = false) {
+    const io::Duration rest = time_until_open(*options_.window, deps_.catalog.wall_time());
+    if (rest == io::Duration::zero()) co_return Result<void>{};
+    if (first) {
+      deps_.log.info("deferred garbage collection until its time window",
+                     {{"window_utc", to_string(*options_.window)}});
+    }
+    const io::Duration pause = std::min({rest, options_.interval, window_check_interval});
+    HANSA_CO_CHECK(co_await io::sleep_for(pause));
   }
 }
 

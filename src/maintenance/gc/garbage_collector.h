@@ -49,7 +49,8 @@ class GarbageCollector {
   // `options` must outlive this object.
   GarbageCollector(Dependencies deps, const Options& options);
 
-  // Runs a cycle, or a dry run if retention is configured so, every Options::interval until the task is cancelled.
+  // Runs a cycle, or a dry run if retention is configured so, every Options::interval until the task is cancelled. A
+  // cycle that is due outside Options::window waits until the window opens.
   io::Task<void> run();
 
   // Runs one cycle: sweeps the records of each repository, empties the trash of earlier cycles, and moves unreferenced
@@ -65,6 +66,7 @@ class GarbageCollector {
   std::uint64_t swept_blobs() const { return swept_blobs_; }
 
  private:
+  io::Task<Result<void>> wait_for_window();
   io::Task<Result<void>> sweep_or_skip_repository(oci::RepositoryName name);
   io::Task<Result<void>> sweep_repository(oci::RepositoryName name);
   // Returns the removable records of the page at `cursor` and advances `cursor`, which is empty after the last page.
