@@ -30,10 +30,10 @@ bool ReferenceRegistry::mount(const oci::RepositoryName& repository, const std::
 }
 
 bool ReferenceRegistry::Repository::is_referenced(const oci::Digest& digest) const {
-  return std::ranges::any_of(manifests, [&digest](const auto& entry) {
+  return std::ranges::any_of(manifests, [&](const auto& entry) {
     const Image& image = entry.second;
-    if (!image.children.empty()) return std::ranges::find(image.children, digest) != image.children.end();
-    return image.blobs.contains(digest);
+    if (image.children.empty()) return image.blobs.contains(digest);
+    return manifests.contains(digest) && std::ranges::find(image.children, digest) != image.children.end();
   });
 }
 
@@ -49,9 +49,7 @@ ReferenceRegistry::Refusal ReferenceRegistry::delete_blob(const oci::RepositoryN
 // ---- manifests --------------------------------------------------------------------------------------------------
 
 bool ReferenceRegistry::Repository::has_parts(const Image& image) const {
-  if (!image.children.empty()) {
-    return std::ranges::all_of(image.children, [this](const auto& child) { return manifests.contains(child); });
-  }
+  if (!image.children.empty()) return true;  // An index may be sparse.
   return std::ranges::all_of(image.blobs, [this](const auto& blob) { return blobs.contains(blob.first); });
 }
 

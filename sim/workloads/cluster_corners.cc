@@ -29,23 +29,31 @@ io::Task<bool> ClusterPushPull::push_part(Client& client, oci::RepositoryName re
 }
 
 // Pushes like a multi-platform build: the parts by digest without a tag, and some time later their index (H5).
+// Sometimes the second part follows the index or never arrives, as in a mirror.
 io::Task<void> ClusterPushPull::push_index(Client& client) {
   const auto repository = draw_repository(client);
   const auto longest = static_cast<std::uint64_t>(grace_.count()) / pauses_in_grace;
   const io::Duration first = world_.now();
-  std::vector<Image> parts;
-  for (int i = 0; i < 2; ++i) {
-    parts.push_back(draw_image(client.random));
-    const bool pushed = co_await push_part(client, repository, parts.back());
+  const std::vector<Image> parts{draw_image(client.random), draw_image(client.random)};
+  const bool sparse = client.random.one_in(3);
+  for (std::size_t i = 0; i < (sparse ? 1 : parts.size()); ++i) {
+    const bool pushed = co_await push_part(client, repository, parts[i]);
     if (!pushed) co_return;
     auto slept = co_await io::sleep_for(io::Duration(client.random.below(longest)));
     if (!slept) co_return;
   }
-  const auto answer = co_await put_tag(client, repository, draw_tag(client), make_index(parts[0], parts[1]));
-  if (failed_with(answer, ErrorCode::missing_reference) && world_.now() - first < grace_) {
-    violation("P7 violated: client " + std::to_string(client.number) +
-              ": manifests pushed within the grace period are reported missing: " + describe(answer->error()));
+  const Image index = make_index(parts[0], parts[1]);
+  const auto answer = co_await put_tag(client, repository, draw_tag(client), index);
+  if (failed_with(answer, ErrorCode::missing_reference)) {
+    violation("client " + std::to_string(client.number) + ": an index was rejected: " + describe(answer->error()));
   }
+  if (!succeeded(answer) || world_.now() - first >= grace_) co_return;
+  if (sparse) {
+    if (client.random.one_in(2)) co_return;
+    const bool pushed = co_await push_part(client, repository, parts[1]);
+    if (!pushed) co_return;
+  }
+  complete_indexes_.insert(index.digest);
 }
 
 // Updates a tag only if it still has the value that was read before. No concurrent update may be lost (P3).

@@ -191,7 +191,8 @@ io::Task<Answer<registry::ManifestPushed>> ClusterPushPull::put_manifest(Client&
 io::Task<Answer<registry::ManifestPushed>> ClusterPushPull::put_tag(Client& client, oci::RepositoryName repository,
                                                                     std::string tag, Image image,
                                                                     std::optional<std::string> expected) {
-  images_.insert_or_assign(image.digest, image);
+  const bool is_new = images_.insert_or_assign(image.digest, image).second;
+  if (!is_new && !image.children.empty()) repeated_indexes_.insert(image.digest);
   const std::size_t member = draw_member(client);
   const auto began = world_.now();
   auto answer = co_await put_manifest(client, member, repository, image, *oci::Tag::parse(tag), expected);
@@ -288,6 +289,7 @@ io::Task<void> ClusterPushPull::read_blobs(Client& client, std::size_t member, o
                                            oci::Digest digest, bool must_succeed) {
   if (!images_.contains(digest)) co_return;
   const auto blobs = images_.at(digest).blobs;
+  const bool sparse = !images_.at(digest).children.empty() && !complete_indexes_.contains(digest);
   for (const auto& [wanted, content] : blobs) {
     Request<std::string> get = [credentials = access(client), repository, blob = wanted](registry::Registry& registry) {
       return read_blob(registry, credentials, repository, blob);
@@ -298,6 +300,7 @@ io::Task<void> ClusterPushPull::read_blobs(Client& client, std::size_t member, o
       if (**answer != content) violation("P4 violated: " + what + " has the wrong content");
       continue;
     }
+    if ((sparse || repeated_indexes_.contains(digest)) && failed_with(answer, ErrorCode::not_found)) continue;
     const std::string reason = answer ? describe(answer->error()) : std::string("cut off");
     if (must_succeed) violation("P1 violated: " + what + " cannot be read after all faults were healed: " + reason);
     if (must_succeed || !refused(answer)) continue;

@@ -209,6 +209,8 @@ class ClusterPushPull {
   std::map<std::string, History> manifests_;       // By "repository@digest".
   std::map<std::string, History> blobs_;           // Loose blobs, with the same keys.
   std::map<oci::Digest, Image> images_;            // All images ever pushed.
+  std::set<oci::Digest> complete_indexes_;         // Indexes whose parts were all acknowledged in time to be kept.
+  std::set<oci::Digest> repeated_indexes_;  // Indexes that were pushed again, perhaps after their parts were collected.
   // All referrers ever pushed, by repository and subject.
   std::map<oci::RepositoryName, std::map<oci::Digest, std::set<oci::Digest>>> attached_;
   std::set<std::string> erased_;   // Manifests for which a DELETE was sent, as "repository@digest".

@@ -19,6 +19,7 @@ struct Image {
   std::map<oci::Digest, std::string> blobs;  // All reachable content, including an index's children.
   oci::Digest config;                        // Not set for an index.
   std::vector<oci::Digest> children;         // Set only for an index.
+  bool may_be_sparse = false;                // True if some of the children may be absent.
   std::string_view type = oci::media_type::image_manifest;
   std::optional<oci::Digest> subject = {};  // Set only for an attachment.
 };

@@ -75,6 +75,8 @@ io::Task<void> PushPull::push_tagged(Client& client, Image image, io::Duration b
   const auto incarnation = node_.incarnation();
   const std::string tag = pick_tag(client);
   client.images.insert_or_assign(image.digest, image);
+  // An index that arrives after the grace period is accepted although its parts may have been collected.
+  client.images.at(image.digest).may_be_sparse = !image.children.empty();
   client.erased.erase(image.digest);
   registry::ManifestPush push{.reference = *oci::Tag::parse(tag),
                               .tags = {},
@@ -92,6 +94,9 @@ io::Task<void> PushPull::push_tagged(Client& client, Image image, io::Duration b
   if (pushed) {
     possible = {image.digest};
     ++acknowledged_;
+    if (image.children.empty() || world_.now() - began >= options_.grace) co_return;
+    client.images.at(image.digest).may_be_sparse = false;
+    co_await check_image(client, image);
   } else if (pushed.error().code == ErrorCode::missing_reference && world_.now() - began < options_.grace) {
     violation(client,
               "P7 violated: content acknowledged within the grace period is missing: " + pushed.error().message);
@@ -196,6 +201,7 @@ io::Task<void> PushPull::check_image(Client& client, Image image) {
     if (!still_running(incarnation)) co_return;
     if (!blob) {
       if (is_fault(blob.error())) continue;  // An injected read error is not a data loss.
+      if (image.may_be_sparse && blob.error().code == ErrorCode::not_found) continue;
       violation(client, "P2 violated: a blob that must exist cannot be read: " + describe(blob.error()));
       continue;
     }
@@ -261,7 +267,8 @@ io::Task<void> PushPull::delete_blob(Client& client) {
   if (!done || !still_running(incarnation)) co_return;
   for (const auto& [tag, possible] : client.tags) {
     if (possible.size() != 1 || !possible.begin()->has_value()) continue;
-    if (client.images.at(**possible.begin()).blobs.contains(digest)) {
+    const Image& image = client.images.at(**possible.begin());
+    if (!image.may_be_sparse && image.blobs.contains(digest)) {
       violation(client, "P2 violated: a DELETE removed a blob that the tag " + tag + " needs");
     }
   }

@@ -99,7 +99,7 @@ class PushPull {
   io::Task<void> pull_many_tags(Client& client, std::uint64_t tag_group);
   io::Task<void> race(Client& client);
   io::Task<void> put_racing(Client& client, const Image& image, bool* done);
-  io::Task<void> delete_racing(Client& client, oci::Digest digest, bool manifest, bool* done);
+  io::Task<void> delete_racing(Client& client, oci::Digest digest, bool manifest, const bool* pushed, bool* done);
   io::Task<void> delete_unneeded(Client& client, const Image& image);
   io::Task<void> check_corrupted_blob(const CorruptedBlob& corrupted);
 

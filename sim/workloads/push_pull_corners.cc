@@ -130,6 +130,7 @@ io::Task<void> PushPull::pull_many_tags(Client& client, std::uint64_t tag_group)
 // ---- races ------------------------------------------------------------------------------------------------------
 
 // Races the push of a manifest with the DELETE of something that it references. At least one must be rejected (H5).
+// The exception is a child that is deleted first, because the index is then accepted as a sparse one.
 io::Task<void> PushPull::race(Client& client) {
   const auto incarnation = node_.incarnation();
   Image whole;
@@ -150,7 +151,7 @@ io::Task<void> PushPull::race(Client& client) {
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
   scope.spawn("racing push", put_racing(client, whole, &pushed));
-  scope.spawn("racing delete", delete_racing(client, needed, delete_child, &deleted));
+  scope.spawn("racing delete", delete_racing(client, needed, delete_child, &pushed, &deleted));
   co_await scope.join();
   if (!still_running(incarnation) || !pushed || !deleted) co_return;
   violation(client, "P2 violated: both a manifest push and the DELETE of its reference succeeded: " + needed.text());
@@ -161,17 +162,19 @@ io::Task<void> PushPull::put_racing(Client& client, const Image& image, bool* do
   if (slept) *done = co_await put_by_digest(client, image, {});
 }
 
-io::Task<void> PushPull::delete_racing(Client& client, oci::Digest digest, bool manifest, bool* done) {
+io::Task<void> PushPull::delete_racing(Client& client, oci::Digest digest, bool manifest, const bool* pushed,
+                                       bool* done) {
   const auto incarnation = node_.incarnation();
   auto slept = co_await io::sleep_for(std::chrono::microseconds(client.random.below(2 * max_race_delay_us)));
   if (!slept || !still_running(incarnation)) co_return;
+  const bool may_come_first = manifest && !*pushed;
   Result<void> answer;
   if (manifest) {
     answer = co_await node_.registry().delete_manifest(access(client), client.repository, oci::Reference(digest));
   } else {
     answer = co_await node_.registry().delete_blob(access(client), client.repository, digest);
   }
-  *done = answer && still_running(incarnation);
+  *done = answer && !may_come_first && still_running(incarnation);
 }
 
 // ---- blobs of deleted manifests ---------------------------------------------------------------------------------

@@ -27,6 +27,7 @@ Maintenance::Maintenance(Ports ports, Options options)
                 tick_length(options_), options_.measured),
       references_(
           {.catalog = ports.catalog, .blobs = ports.blobs, .log = ports.log, .open_body = std::move(ports.open_body)}),
+      renewer_({.catalog = ports.catalog, .pulls = ports.recent_pulls, .log = ports.log}, options_),
       remover_(ports.store, ports.catalog, ports.clock),
       retention_({.catalog = ports.catalog, .remover = remover_, .log = ports.log}, options_),
       collector_({.store = ports.store,
@@ -36,6 +37,7 @@ Maintenance::Maintenance(Ports ports, Options options)
                   .references = references_,
                   .remover = remover_,
                   .retention = retention_,
+                  .recent_pulls = ports.recent_pulls,
                   .log = ports.log,
                   .may_sweep = std::move(ports.may_sweep)},
                  options_),
@@ -50,6 +52,7 @@ Maintenance::Maintenance(Ports ports, Options options)
 
 void Maintenance::run(io::TaskScope& scope) {
   scope.spawn("tick", gc_clock_.run());
+  scope.spawn("renew pulled", renewer_.run());  // Even if this node does not collect, another may.
   if (options_.collect) scope.spawn("collect", collector_.run());
   if (options_.scrub_interval > io::Duration::zero()) scope.spawn("scrub", scrubber_.run());
   if (clustered_) scope.spawn("references", references_.run());

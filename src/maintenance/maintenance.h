@@ -2,6 +2,7 @@
 //
 //   GcClock            advances the clock by which ages are measured, and expires idle uploads
 //   GarbageCollector   removes unreferenced records and blob files
+//   PullRenewer        renews untagged manifests that clients pull by digest
 //   RetentionEnforcer  applies the retention policies as part of each collection cycle
 //   GcRestore          undoes recent collection on request
 //   Scrubber           verifies stored blobs against their digests
@@ -26,6 +27,7 @@
 #include "maintenance/gc/garbage_collector.h"
 #include "maintenance/gc/gc_clock.h"
 #include "maintenance/gc/gc_restore.h"
+#include "maintenance/gc/pull_renewer.h"
 #include "maintenance/gc/record_remover.h"
 #include "maintenance/gc/reference_loader.h"
 #include "maintenance/options.h"
@@ -40,6 +42,7 @@ struct Ports {
   catalog::Catalog& catalog;
   blob::BlobStore& blobs;
   blob::BlobMaintenance& maintenance;
+  catalog::RecentPulls& recent_pulls;
   io::Clock& clock;
   Logger& log;
   GcClock::ExpireUploads expire_uploads;
@@ -68,6 +71,7 @@ class Maintenance {
   GcClock gc_clock_;
   CollectionLock collection_lock_;
   ReferenceLoader references_;
+  PullRenewer renewer_;
   RecordRemover remover_;
   RetentionEnforcer retention_;
   GarbageCollector collector_;

@@ -20,6 +20,10 @@ class MaintenanceTest : public ::testing::Test {
   bool head(auth::Access access, const oci::Digest& wanted) {
     return fixture.run(fixture.registry().head_blob(std::move(access), name("team/app"), wanted)).has_value();
   }
+  // Unlike a pull, this does not renew the manifest.
+  bool has_manifest(const std::string& body) {
+    return fixture.node->catalog().snapshot()->manifest(name("team/app"), digest(body))->has_value();
+  }
   Fixture fixture;
 };
 
@@ -64,13 +68,52 @@ TEST_F(MaintenanceTest, UntaggedManifestIsRemovedBeforeItsBlobs) {
   tick_and_collect(12);
   ASSERT_TRUE(fixture.remove("team/app", "v1"));
   tick_and_collect(8);
-  EXPECT_EQ(fixture.pull("team/app", digest(body).text()), body);  // Its age counts from the untagging.
+  EXPECT_TRUE(has_manifest(body));  // Its age counts from the untagging.
   tick_and_collect(4);
   EXPECT_EQ(fixture.pull("team/app", digest(body).text()), "not_found");
   EXPECT_TRUE(fixture.has_file(digest("one")));  // The manifest's tombstone protects it for another grace period.
   tick_and_collect(16);
   EXPECT_FALSE(fixture.has_file(digest("one")));
   EXPECT_FALSE(fixture.has_file(digest(body)));
+}
+
+TEST_F(MaintenanceTest, UntaggedManifestLivesForAGracePeriodAfterItsLastPull) {
+  const std::string fetched = fixture.push_image("team/app", "", {"one"});
+  const std::string probed = fixture.push_image("team/app", "", {"two"});
+  for (const int pause : {1, 8, 8, 1, 8}) {
+    tick_and_collect(pause);
+    EXPECT_EQ(fixture.pull("team/app", digest(fetched).text()), fetched);
+    EXPECT_TRUE(fixture.run(fixture.registry().head_manifest(fixture.bob(), name("team/app"), digest(probed))));
+  }
+  EXPECT_EQ(fixture.pull_blob("team/app", digest("one")), "one");
+  tick_and_collect(14);
+  EXPECT_FALSE(has_manifest(fetched));
+  EXPECT_FALSE(has_manifest(probed));
+}
+
+TEST_F(MaintenanceTest, PullJustBeforeACollectionKeepsAnOldManifest) {
+  const std::string body = fixture.push_image("team/app", "", {"one"});
+  fixture.ticks(20);
+  EXPECT_EQ(fixture.pull("team/app", digest(body).text()), body);
+  fixture.collect();
+  tick_and_collect(8);
+  EXPECT_TRUE(has_manifest(body));
+}
+
+TEST_F(MaintenanceTest, PullsRewriteOnlyUntaggedManifestsAndOnlyEveryOtherTick) {
+  const std::string tagged = fixture.push_image("team/app", "v1", {"one"});
+  const std::string untagged = fixture.push_image("team/app", "", {"two"});
+  std::map<std::string, std::set<catalog::Revision>> revisions;
+  for (int i = 0; i < 80; ++i) {
+    for (const std::string& body : {tagged, untagged}) {
+      EXPECT_EQ(fixture.pull("team/app", digest(body).text()), body);
+      revisions[body].insert(fixture.node->catalog().snapshot()->manifest(name("team/app"), digest(body)).value()->mod);
+    }
+    fixture.run_for(tick / 10);
+  }
+  EXPECT_EQ(revisions[tagged].size(), 1U);
+  EXPECT_GE(revisions[untagged].size(), 2U);
+  EXPECT_LE(revisions[untagged].size(), 5U);
 }
 
 // Build jobs push the children of an index without tags, and the index later (H5).

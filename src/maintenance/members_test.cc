@@ -17,6 +17,7 @@ struct MaintainedNode {
                 .catalog = *member.catalog,
                 .blobs = *member.blobs,
                 .maintenance = *member.blobs,
+                .recent_pulls = recent_pulls,
                 .clock = member.clock,
                 .log = member.log,
                 .expire_uploads = [raw = &member] { return raw->registry->expire_uploads(); }};
@@ -30,6 +31,7 @@ struct MaintainedNode {
 
   Member& member;
   sim::World& world = member.world();
+  catalog::RecentPulls recent_pulls;
   std::unique_ptr<Maintenance> background;
   io::TaskScope scope;
 };

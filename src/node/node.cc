@@ -213,6 +213,7 @@ Result<void> RealNode::open_blobs() {
                                                                                    .boot = identity_.boot});
   registry::RegistryOptions registry_options;
   registry_options.pulls = counters_.get();
+  registry_options.recent_pulls = &recent_pulls_;
   registry_options.secret = secret();
   registry_options.upload_idle_ticks = registry::upload_idle_ticks_for(maintenance::tick_length(maintenance_options()));
   registry_options.max_uploads = options_.max_uploads;
@@ -238,6 +239,7 @@ void RealNode::start_maintenance() {
       .catalog = *catalog_,
       .blobs = *blobs_,
       .maintenance = *blobs_,
+      .recent_pulls = recent_pulls_,
       .clock = ports_.clock,
       .log = ports_.log,
       .expire_uploads = [registry = registry_.get()] { return registry->expire_uploads(); },

@@ -100,6 +100,9 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
     auto renewed = co_await deps_.catalog.submit(std::move(plan));
     if (!renewed && renewed.error().code == ErrorCode::not_found) co_return no_manifest(repository, reference);
     if (!renewed) co_return renewed.error();
+  } else if (!tagged && deps_.recent_pulls != nullptr) {
+    // A client that has the image in its cache sends only a HEAD request.
+    deps_.recent_pulls->note(repository, found.state->digest);
   }
   co_return make_manifest_head(*found.state, found.stale);
 }
@@ -108,6 +111,9 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
                                                        oci::Reference reference) {
   std::string client = quota_key(who.identity().user, who.client());
   HANSA_CO_TRY(const auto found, co_await find(std::move(who), repository, reference));
+  if (deps_.recent_pulls != nullptr && std::holds_alternative<oci::Digest>(reference)) {
+    deps_.recent_pulls->note(repository, found.state->digest);
+  }
   HANSA_CO_TRY(auto body, co_await deps_.loader.load(found.state->digest, found.state->size, std::move(client)));
   if (deps_.pulls != nullptr) {
     deps_.pulls->count_pull(repository, found.state->digest, std::get_if<oci::Tag>(&reference));
@@ -144,7 +150,8 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
                               .if_match = push.if_match,
                               .if_none_match = push.if_none_match,
                               .may_put_tag = nullptr,
-                              .may_put_manifest = nullptr};
+                              .may_put_manifest = nullptr,
+                              .check_sizes = push.check_sizes};
   set_permission_checks(change, who);
   Committer::PlannerFactory make_planner =
       [change = std::move(change)](const std::vector<catalog::ReplicaReceipt>& receipts) -> catalog::Planner {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "catalog/pull_counter.h"
+#include "catalog/recent_pulls.h"
 #include "registry/committer.h"
 #include "registry/consistent_reader.h"
 #include "registry/deleter.h"
@@ -23,8 +24,9 @@ class ManifestService {
     ManifestLoader& loader;
     Committer& committer;
     Deleter& deleter;
-    PeerManifestLookup* peer_lookup;  // Null on a single node.
-    catalog::PullCounter* pulls;      // Null if pulls are not counted.
+    PeerManifestLookup* peer_lookup;     // Null on a single node.
+    catalog::PullCounter* pulls;         // Null if pulls are not counted.
+    catalog::RecentPulls* recent_pulls;  // Null if pulls do not renew untagged manifests.
   };
   explicit ManifestService(Dependencies deps) : deps_(deps), lookups_(deps.catalog.changes()) {}
 

@@ -65,14 +65,16 @@ TEST_F(ManifestsTest, MissingReferenceIsRejected) {
   EXPECT_TRUE(fails_with(refused, ErrorCode::missing_reference, Subject::manifest));
   EXPECT_NE(refused.error().message.find(digest("elsewhere").text()), std::string::npos);
   EXPECT_EQ(fixture.pull("team/app", "v1"), "not_found");
-  const std::string child = image("{}", {"here"});
-  const auto orphan = fixture.put("team/app", "v1", index({child}));
-  EXPECT_TRUE(fails_with(orphan, ErrorCode::missing_reference, Subject::manifest));
+}
+
+TEST_F(ManifestsTest, ChildOfAnIndexMayArriveLater) {
+  const std::string child = prepared({"here"});
+  ASSERT_TRUE(fixture.put("team/app", "v1", index({child})));
   // A blob with the same bytes does not count as the child manifest.
   fixture.push_blob("team/app", child);
-  EXPECT_TRUE(fails_with(fixture.put("team/app", "v1", index({child})), ErrorCode::missing_reference));
+  EXPECT_EQ(fixture.pull("team/app", digest(child).text()), "not_found");
   ASSERT_TRUE(fixture.put("team/app", digest(child).text(), child));
-  EXPECT_TRUE(fixture.put("team/app", "v1", index({child})));
+  EXPECT_EQ(fixture.pull("team/app", digest(child).text()), child);
 }
 
 TEST_F(ManifestsTest, ForeignLayersNeedNotExist) {

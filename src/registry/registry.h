@@ -111,6 +111,7 @@ struct ManifestPush {
   // none of the tags may exist.
   std::optional<oci::Digest> if_match;
   bool if_none_match = false;
+  bool check_sizes = true;  // Reject descriptors whose size is not that of the content. An import does not.
 };
 
 struct ManifestPushed {

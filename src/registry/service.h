@@ -13,6 +13,7 @@
 #include "blob/store.h"
 #include "catalog/catalog.h"
 #include "catalog/pull_counter.h"
+#include "catalog/recent_pulls.h"
 #include "cluster/replication/blob_replication.h"
 #include "cluster/replication/relay.h"
 #include "cluster/routing/redirect_selector.h"
@@ -50,7 +51,8 @@ struct RegistryOptions {
   std::size_t manifest_cache = default_manifest_cache;  // Bytes of manifest bodies to cache in memory.
   // How long after its last successful barrier a member without a quorum may still serve stale reads (P6).
   io::Duration max_staleness = std::chrono::hours(1);
-  catalog::PullCounter* pulls = nullptr;  // Counts manifest pulls. May be null.
+  catalog::PullCounter* pulls = nullptr;         // Counts manifest pulls. May be null.
+  catalog::RecentPulls* recent_pulls = nullptr;  // Receives the pulls by digest. May be null.
 };
 
 // A Registry with the additional operations that the node needs for maintenance, metrics and peer requests.

@@ -14,7 +14,7 @@ import hansa_testing as ht
 PROGRAM = ht.CLIENTS / 'conformance'
 PROGRAM_SECONDS = 600
 # The tests that each profile disables by definition. No profile includes sparse manifests (manifests whose content was
-# never pushed). Hansa rejects them, as most registries do.
+# never pushed). Hansa accepts an index without its children, but no image without its layers.
 DISABLED = {
     '1.1': {'Blob upload cancel', 'Manifest put with tag params', 'Sparse Manifests', 'Tag Param', 'Tag Param sha512'},
     'dev': {'Sparse Manifests'},

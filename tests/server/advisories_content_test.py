@@ -80,14 +80,15 @@ class Content(ht.TestCase):
         self.assertEqual(self.request_as('alice', 'GET', f'/v2/secret/app/blobs/{digest}').status, 200)
 
     def test_gitea_cve_2026_28740_optional_references_grant_no_access(self):
-        """A manifest may reference absent foreign layers and subjects. That must not expose another user's content."""
+        """A manifest may reference absent foreign layers, subjects and children. That must not expose any content."""
         digest = self.layer['digest']
         child = {'mediaType': ht.OCI_MANIFEST, 'digest': self.secret, 'size': len(self.body)}
         foreign = {**self.layer, 'mediaType': FOREIGN_LAYER}
         for tag, image in (('f', image_of(self.config, [foreign])), ('s', image_of(self.config, [], subject=child))):
             self.assertEqual(self.push('bob', f'/v2/bob/app/manifests/{tag}', image).status, 201)
         index = {'schemaVersion': 2, 'mediaType': ht.OCI_INDEX, 'manifests': [child]}
-        self.assertIn(self.push('bob', '/v2/bob/app/manifests/i', index, ht.OCI_INDEX).status, (400, 404))
+        self.assertEqual(self.push('bob', '/v2/bob/app/manifests/i', index, ht.OCI_INDEX).status, 201)
+        self.assertEqual(self.request_as('bob', 'GET', f'/v2/bob/app/manifests/{self.secret}').status, 404)
         self.assert_hidden(digest)
         self.assert_hidden(self.secret)
         # Bob's manifest is not listed as a referrer in Alice's repository either.

@@ -297,6 +297,8 @@ class Client(threading.Thread):
             if not manifest or not self.put(repository, manifest, ht.OCI_MANIFEST, [], begun):
                 return
             children.append(ht.descriptor(ht.OCI_MANIFEST, manifest))
+        if time.monotonic() - begun > WITHIN_GRACE:
+            return  # the children may have been collected, and the index would be accepted without them
         index = {'schemaVersion': 2, 'mediaType': ht.OCI_INDEX, 'manifests': children}
         self.put(repository, json.dumps(index).encode(), ht.OCI_INDEX, [tag], begun)
 

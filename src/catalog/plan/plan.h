@@ -82,7 +82,8 @@ Result<Plan> plan_renew_blob(const Planning& planning, const oci::RepositoryName
 Result<Plan> plan_renew_manifest(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest);
 
 // Stores a manifest and its tags. Fails with
-// - ErrorCode::missing_reference for the first referenced digest that is absent,
+// - ErrorCode::missing_reference for the first config or layer that is absent (the children of an index may be),
+// - ErrorCode::invalid if a descriptor of a new manifest has another size than the content in the repository,
 // - ErrorCode::precondition if `if_match` or `if_none_match` is violated,
 // - ErrorCode::conflict if there are too few receipts, as plan_link() does,
 // - ErrorCode::too_many if there are more than max_tags_per_commit tags,
@@ -100,6 +101,7 @@ struct ManifestPut {
   // valid. `current` is the tag's current digest, or null. An empty callback allows everything.
   std::function<Result<void>(const oci::Tag&, const oci::Digest* current)> may_put_tag;
   std::function<Result<void>(bool exists)> may_put_manifest;  // Called once, whether or not there are tags.
+  bool check_sizes = true;
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);
 

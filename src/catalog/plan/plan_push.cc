@@ -113,21 +113,32 @@ Result<Plan> plan_renew_manifest(const Planning& planning, const oci::Repository
 
 namespace {
 
+// The children of an index need not exist (ADR 15).
 Result<void> check_references(const Planning& planning, const ManifestPut& put) {
   for (const ReferenceItem& item : references_of(*put.manifest)) {
+    if (!is_required(item.kind)) continue;
     const oci::Digest& digest = item.descriptor.digest;
-    bool present = true;
-    if (item.kind == ReferenceKind::child) {
-      // A child must exist as a manifest; a tombstone is not enough.
-      HANSA_TRY(const auto child, planning.view.manifest(put.repository, digest));
-      present = child.has_value();
-    } else if (item.kind != ReferenceKind::foreign) {
-      HANSA_TRY(present, planning.view.satisfies_push(put.repository, digest));
-    }
+    HANSA_TRY(const bool present, planning.view.satisfies_push(put.repository, digest));
     if (present) continue;
     return make_error(ErrorCode::missing_reference, Subject::manifest,
                       "the manifest refers to " + digest.text() + ", which is not in repository " +
                           put.repository.text() + "; push that first");
+  }
+  return {};
+}
+
+// Compares only with content of the same repository, because the error would reveal what other repositories contain.
+Result<void> check_sizes(const Planning& planning, const ManifestPut& put) {
+  for (const auto* descriptors : {&put.manifest->blobs, &put.manifest->foreign, &put.manifest->children}) {
+    for (const oci::Descriptor& descriptor : *descriptors) {
+      HANSA_TRY(const auto blob, planning.view.blob(put.repository, descriptor.digest));
+      // Without a link or a manifest record, the size is only what another manifest declares.
+      if (!blob || (!blob->linked && !blob->manifest) || blob->size == descriptor.size) continue;
+      return make_error(ErrorCode::invalid, Subject::manifest,
+                        "the manifest declares " + std::to_string(descriptor.size) + " bytes for " +
+                            descriptor.digest.text() + ", which has " + std::to_string(blob->size) +
+                            "; correct the size in the descriptor");
+    }
   }
   return {};
 }
@@ -178,6 +189,8 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
     return not_as_expected("the manifest is not " + put.if_match->text());
   }
   HANSA_CHECK(check_references(planning, put));
+  // A manifest that was imported with wrong sizes can still get more tags.
+  if (put.check_sizes && mod == 0) HANSA_CHECK(check_sizes(planning, put));
 
   Draft draft(planning.operation);
   HANSA_CHECK(count_receipts(planning, put.receipts, draft));

@@ -25,7 +25,7 @@ Result<Plan> plan_expire(const Planning& planning, const oci::RepositoryName& na
 
 // Restores a manifest that garbage collection removed. The plan is empty if the manifest exists. Fails with
 // ErrorCode::not_found if there is no tombstone from a sweep, and with ErrorCode::missing_reference if one of its
-// references must be restored first.
+// blobs is absent.
 Result<Plan> plan_restore_manifest(const Planning& planning, const oci::RepositoryName& name,
                                    const oci::Digest& digest);
 

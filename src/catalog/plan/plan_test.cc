@@ -245,18 +245,43 @@ TEST(Plans, AnOldReceiptMustBeRenewed) {
   EXPECT_EQ(fixture.refusal([=](const Planning& p) { return plan_link(p, other_disk); }), ErrorCode::conflict);
 }
 
-TEST(Plans, APushNeedsEverythingItRefersTo) {
+TEST(Plans, APushNeedsItsBlobs) {
   Fixture fixture;
   fixture.link("app", "layer");
   fixture.link("elsewhere", "foreign");
   EXPECT_EQ(fixture.refusal(fixture.putting("app", "m", image({"layer", "foreign"}))), ErrorCode::missing_reference);
-  EXPECT_EQ(fixture.refusal(fixture.putting("app", "i", index({"m"}))), ErrorCode::missing_reference);
   auto with_foreign = image({"layer"});
   with_foreign->foreign.push_back(testing::blob("foreign"));
   fixture.put("app", "m", with_foreign);
   fixture.put("app", "i", index({"m"}));
   // A foreign blob is referenced but not present.
   EXPECT_FALSE(fixture.now().blob(name("app"), digest("foreign")).value());
+}
+
+TEST(Plans, SizesAreComparedOnlyWithContentOfTheRepository) {
+  Fixture fixture;
+  common(fixture);
+  const auto twice = image({"layer", "layer"});
+  twice->blobs.back().size += 1;
+  EXPECT_EQ(fixture.refusal(fixture.putting("app", "m", twice)), ErrorCode::invalid);
+  const auto list = index({"m1"});
+  list->children.front().size += 1;
+  EXPECT_EQ(fixture.refusal(fixture.putting("app", "i", list)), ErrorCode::invalid);
+  fixture.put("elsewhere", "i", list);
+  ManifestPut imported = fixture.push("app", "m", twice);
+  imported.check_sizes = false;
+  fixture.must([&](const Planning& p) { return plan_put_manifest(p, imported); });
+  fixture.put("app", "m", twice, {"another-tag"});
+  fixture.put("app", "right", image({"layer"}));
+}
+
+TEST(Plans, SweptSparseIndexCanBeRestored) {
+  Fixture fixture;
+  fixture.put("app", "idx", index({"absent"}));
+  fixture.tick(10);
+  EXPECT_EQ(fixture.sweep("app"), 1u);
+  fixture.must([](const Planning& p) { return plan_restore_manifest(p, name("app"), digest("idx")); });
+  EXPECT_TRUE(fixture.now().manifest(name("app"), digest("idx")).value());
 }
 
 TEST(Plans, PermissionChecksAndPreconditionsSeeCurrentTags) {

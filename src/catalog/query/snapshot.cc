@@ -270,23 +270,23 @@ Result<bool> Snapshot::is_loaded(const oci::RepositoryName& name, const oci::Dig
   return pending == 0;
 }
 
-Result<std::optional<std::vector<oci::Digest>>> Snapshot::references(const oci::RepositoryName& name,
-                                                                     const oci::Digest& d) {
+Result<std::optional<References>> Snapshot::references(const oci::RepositoryName& name, const oci::Digest& d) {
   HANSA_TRY(const bool loaded, is_loaded(name, d));
-  if (!loaded) return std::optional<std::vector<oci::Digest>>();
+  if (!loaded) return std::optional<References>();
   HANSA_TRY(const Id repo, repo_id(name));
   HANSA_TRY(const Id digest, digest_id(d));
   HANSA_TRY(auto list,
             read_->connection().prepare(
-                "SELECT d.name FROM catalog_holder h CROSS JOIN catalog_ref r ON r.holder=h.id "
+                "SELECT d.name, r.kind FROM catalog_holder h CROSS JOIN catalog_ref r ON r.holder=h.id "
                 "CROSS JOIN catalog_digest d ON d.id=r.digest WHERE h.digest=?1 AND h.repo=?2 AND r.kind<>?3"));
   list.bind(1, digest).bind(2, repo).bind(3, static_cast<std::int64_t>(ReferenceKind::foreign));
-  std::vector<oci::Digest> found;
+  References found;
   while (true) {
     HANSA_TRY(const bool row, list.step());
     if (!row) return std::optional(std::move(found));
     HANSA_TRY(oci::Digest reference, digest_from_blob(list.column_blob(0)));
-    found.push_back(std::move(reference));
+    const bool child = static_cast<ReferenceKind>(list.column_int(1)) == ReferenceKind::child;
+    (child ? found.children : found.blobs).push_back(std::move(reference));
   }
 }
 
@@ -362,7 +362,7 @@ Result<bool> Snapshot::is_referenced(const oci::Digest& d) {
   HANSA_TRY(const Id digest, digest_id(d));
   if (digest == 0) return false;
   HANSA_TRY(const Id referenced, lookup("SELECT EXISTS(SELECT 1 FROM catalog_link WHERE digest=?1 AND gone=0) "
-                                        "OR EXISTS(SELECT 1 FROM catalog_ref WHERE digest=?1 AND kind<3) "
+                                        "OR EXISTS(SELECT 1 FROM catalog_ref WHERE digest=?1 AND kind<2) "
                                         "OR EXISTS(SELECT 1 FROM catalog_holder WHERE digest=?1)",
                                         digest));
   return referenced != 0;

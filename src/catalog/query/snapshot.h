@@ -69,6 +69,11 @@ struct BlobState {
   bool manifest = false;    // It is itself a manifest in the repository.
 };
 
+struct References {  // Of one manifest or tombstone, without foreign blobs.
+  std::vector<oci::Digest> blobs;
+  std::vector<oci::Digest> children;  // Some of them may be absent from the repository.
+};
+
 struct NamePage {
   std::vector<std::string> names;
   bool more = false;
@@ -221,8 +226,8 @@ class Snapshot {
   Result<std::optional<oci::Digest>> parent_of(const oci::RepositoryName& name, const oci::Digest& d);
   // Returns false only if `d` is an unloaded manifest or tombstone (H15).
   Result<bool> is_loaded(const oci::RepositoryName& name, const oci::Digest& d);
-  // Returns the references of a manifest or tombstone, excluding foreign blobs, or nullopt if it is unloaded.
-  Result<std::optional<std::vector<oci::Digest>>> references(const oci::RepositoryName& name, const oci::Digest& d);
+  // Returns the references of a manifest or tombstone, or nullopt if it is unloaded.
+  Result<std::optional<References>> references(const oci::RepositoryName& name, const oci::Digest& d);
   // Returns true if an index in the repository lists the manifest.
   Result<bool> is_child(const oci::RepositoryName& name, const oci::Digest& d);
   // Returns true if the manifest was last retained by an index that has been deleted and still has a tombstone.
@@ -232,8 +237,8 @@ class Snapshot {
   // Returns the ticks since the manifest was last written or lost its last tag, parent or subject (H6).
   Result<std::uint64_t> manifest_age(const oci::RepositoryName& name, const oci::Digest& d);
   // Returns true if any record in any repository, including a tombstone, references the digest. The blob sweep keeps
-  // such files (H1). `gone` links and foreign references do not count. Returns true for every digest while any parent
-  // is unloaded (H15).
+  // such files (H1). `gone` links and foreign references do not count. Neither does an index that lists the digest: a
+  // child that is present has its own record. Returns true for every digest while any parent is unloaded (H15).
   Result<bool> is_referenced(const oci::Digest& d);
   // Returns true if a client can pull the digest from some repository. Unlike is_referenced(), ignores tombstones.
   Result<bool> is_visible(const oci::Digest& d);
@@ -273,7 +278,7 @@ class Snapshot {
                                               std::size_t limit);
   // Returns manifests that garbage collection removed and that still have tombstones, newest first.
   Result<std::vector<oci::Digest>> swept_manifests(const oci::RepositoryName& name, std::size_t limit);
-  // Returns a reference of manifest or tombstone `parent` that would make a push of it fail, if there is one.
+  // Returns a blob of manifest or tombstone `parent` that would make a push of it fail, if there is one.
   Result<std::optional<oci::Digest>> first_missing_reference(const oci::RepositoryName& name,
                                                              const oci::Digest& parent);
 

@@ -65,27 +65,13 @@ Result<std::vector<oci::Digest>> Snapshot::swept_manifests(const oci::Repository
 
 Result<std::optional<oci::Digest>> Snapshot::first_missing_reference(const oci::RepositoryName& name,
                                                                      const oci::Digest& parent) {
-  HANSA_TRY(const Id repo, repo_id(name));
-  HANSA_TRY(const Id digest, digest_id(parent));
-  HANSA_TRY(auto list, read_->connection().prepare(
-                           "SELECT d.name, r.kind FROM catalog_holder h CROSS JOIN catalog_ref r ON r.holder=h.id "
-                           "CROSS JOIN catalog_digest d ON d.id=r.digest WHERE h.digest=?1 AND h.repo=?2"));
-  list.bind(1, digest).bind(2, repo);
-  while (true) {
-    HANSA_TRY(const bool row, list.step());
-    if (!row) return std::optional<oci::Digest>();
-    HANSA_TRY(oci::Digest reference, digest_from_blob(list.column_blob(0)));
-    const auto kind = static_cast<ReferenceKind>(list.column_int(1));
-    if (kind == ReferenceKind::foreign) continue;
-    bool present = false;
-    if (kind == ReferenceKind::child) {
-      HANSA_TRY(const auto child, manifest(name, reference));
-      present = child.has_value();
-    } else {
-      HANSA_TRY(present, satisfies_push(name, reference));
-    }
-    if (!present) return std::optional(std::move(reference));
+  HANSA_TRY(const auto listed, references(name, parent));
+  if (!listed) return std::optional<oci::Digest>();
+  for (const oci::Digest& digest : listed->blobs) {
+    HANSA_TRY(const bool present, satisfies_push(name, digest));
+    if (!present) return std::optional(digest);
   }
+  return std::optional<oci::Digest>();
 }
 
 }  // namespace hansa::catalog

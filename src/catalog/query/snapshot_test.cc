@@ -98,11 +98,42 @@ TEST(Presence, BlobDeleteOverridesOlderTombstones) {
   fixture.put("app", "m", image({"layer"}));
 }
 
-TEST(Presence, TombstoneDoesNotSatisfyIndexChild) {
+TEST(Presence, IndexDoesNotRestoreDeletedChild) {
   Fixture fixture;
   fixture.put("app", "child", image({}));
   fixture.must(fixture.deleting_manifest("app", "child"));
-  EXPECT_EQ(fixture.refusal(fixture.putting("app", "idx", index({"child"}))), ErrorCode::missing_reference);
+  fixture.put("app", "idx", index({"child"}));
+  EXPECT_FALSE(fixture.now().manifest(app(), digest("child")).value());
+  EXPECT_FALSE(fixture.now().is_visible(digest("child")).value());
+}
+
+TEST(Presence, AbsentChildIsNeitherPresentNorReplicated) {
+  Fixture fixture;
+  fixture.put("app", "idx", index({"child"}), {"multi"});
+  auto view = fixture.now();
+  EXPECT_FALSE(view.blob(app(), digest("child")).value());
+  EXPECT_FALSE(view.satisfies_push(app(), digest("child")).value());
+  EXPECT_FALSE(view.is_referenced(digest("child")).value());
+  EXPECT_FALSE(view.is_visible(digest("child")).value());
+  EXPECT_EQ(view.referenced_since(digest("child")).value(), 0u);
+  EXPECT_EQ(view.referenced_digests(0, 10)->digests, std::vector{digest("idx")});
+  EXPECT_TRUE(view.references(app(), digest("idx")).value()->blobs.empty());
+  EXPECT_TRUE(view.repositories_with_blob(digest("child"), 10)->empty());
+}
+
+TEST(Presence, LateChildIsKeptByItsIndexAndReplicatedFromItsOwnRevision) {
+  Fixture fixture;
+  fixture.put("app", "idx", index({"child"}), {"multi"});
+  fixture.put("app", "child", image({}));
+  const Revision arrived = fixture.now().revision();
+  for (const int view_version : {1, 2}) {  // The second version rebuilds the view.
+    fixture.close();
+    fixture.open(view_version);
+    fixture.tick(12);
+    EXPECT_EQ(fixture.now().referenced_since(digest("child")).value(), arrived);
+    EXPECT_TRUE(fixture.candidates("app").empty());
+    EXPECT_EQ(fixture.refusal(fixture.deleting_manifest("app", "child")), ErrorCode::referenced);
+  }
 }
 
 TEST(Presence, LinksManifestsAndTombstonesInAnyRepositoryReferenceDigest) {

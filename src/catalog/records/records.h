@@ -87,8 +87,12 @@ struct RepositoryRecord : RecordBase {
   std::string settings;  // A JSON object that the catalog does not interpret; may be empty.
 };
 
-// The role of a descriptor in a manifest. A `foreign` blob need not exist in the registry.
+// The role of a descriptor in a manifest. A `child` and a `foreign` blob need not exist in the registry.
 enum class ReferenceKind : std::uint8_t { config, layer, child, foreign };
+// Returns true if such a reference makes the blob present in the repository, so that members must store it.
+constexpr bool is_required(ReferenceKind kind) {
+  return kind == ReferenceKind::config || kind == ReferenceKind::layer;
+}
 struct ReferenceItem {
   ReferenceKind kind = ReferenceKind::layer;
   oci::Descriptor descriptor;

@@ -61,9 +61,6 @@ class Model {
     for (const auto& layer : layers(id)) {
       if (!satisfies(r, layer)) return false;
     }
-    for (const auto& child : children(id)) {
-      if (!repo.manifests.contains(child)) return false;
-    }
     ++time_;
     repo.manifests[id] = tick_;
     if (const auto old = repo.tags.find(tag); old != repo.tags.end() && old->second != id) lose(r, old->second);
@@ -131,10 +128,6 @@ class Model {
   bool is_referenced(const std::string& d) const {
     for (const char* r : repositories) {
       if (present(r, d) || tombstone_time(r, d) != 0 || at(r).tombstones.contains(d)) return true;
-      for (const auto& [id, tombstone] : at(r).tombstones) {
-        const auto list = children(id);
-        if (std::ranges::find(list, d) != list.end()) return true;
-      }
     }
     return false;
   }

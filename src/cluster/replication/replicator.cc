@@ -36,7 +36,7 @@ MissingBlobs::Blob blob_of(catalog::Snapshot& view, const oci::Digest& digest) {
       .digest = digest, .since = view.referenced_since(digest).value_or(0), .size = view.size_of(digest).value_or(0)};
 }
 
-// The digests that a record references.
+// The digests that a record references. The children of an index are replicated through their own records.
 struct RecordReferences {
   std::vector<oci::Digest> digests;
   bool more_in_body = false;  // The record was too small for the references, so they are only in the manifest body.
@@ -61,7 +61,7 @@ Result<RecordReferences> references_of(std::string_view key, std::string_view va
   }
   references.more_in_body = record.details_in_body;
   for (const catalog::ReferenceItem& item : record.references) {
-    if (item.kind != catalog::ReferenceKind::foreign) references.digests.push_back(item.descriptor.digest);
+    if (catalog::is_required(item.kind)) references.digests.push_back(item.descriptor.digest);
   }
   return references;
 }
@@ -346,7 +346,7 @@ io::Task<Result<void>> Replicator::process_unread() {
     const catalog::KeyParts parts = catalog::split_key(record.key);
     HANSA_CO_TRY(const auto name, oci::RepositoryName::parse(parts.repository));
     HANSA_CO_TRY(const auto manifest, oci::Digest::parse(parts.rest));
-    std::optional<std::vector<oci::Digest>> references;
+    std::optional<catalog::References> references;
     {
       HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
       if (view.revision() >= record.revision) {
@@ -357,7 +357,7 @@ io::Task<Result<void>> Replicator::process_unread() {
       ++i;
       continue;
     }
-    for (const oci::Digest& digest : *references) HANSA_CO_CHECK(co_await check_blob(digest, record.revision));
+    for (const oci::Digest& digest : references->blobs) HANSA_CO_CHECK(co_await check_blob(digest, record.revision));
     unread_.erase(unread_.begin() + static_cast<std::ptrdiff_t>(i));
   }
   co_return Result<void>{};

@@ -127,6 +127,8 @@ io::Task<Result<std::vector<catalog::SweepItem>>> GarbageCollector::next_removal
     HANSA_TRY(auto page, view.sweep_candidates(name, rules, from, scan_rows));
     std::vector<catalog::SweepItem> removed;
     for (catalog::SweepItem& item : page.items) {
+      // The manifest was just pulled from this node and is about to be renewed.
+      if (item.kind == catalog::SweepKind::manifest && deps_.recent_pulls.contains(name, item.digest)) continue;
       HANSA_TRY(const bool kept, policy.keeps(view, name, item));
       if (!kept) removed.push_back(std::move(item));
     }

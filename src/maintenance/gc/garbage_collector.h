@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "blob/store.h"
 #include "catalog/catalog.h"
+#include "catalog/recent_pulls.h"
 #include "jobs/task_leader.h"
 #include "maintenance/gc/collection_lock.h"
 #include "maintenance/gc/record_remover.h"
@@ -42,6 +43,7 @@ class GarbageCollector {
     ReferenceLoader& references;
     RecordRemover& remover;
     RetentionEnforcer& retention;
+    catalog::RecentPulls& recent_pulls;
     Logger& log;
     MaySweep may_sweep;  // If null, sweeping is always allowed.
   };

@@ -58,7 +58,7 @@ io::Task<Result<void>> GcRestore::restore_repository(oci::RepositoryName name, c
   }
 }
 
-// An index can be restored only after its children. The list is in no particular order, so the remaining manifests are
+// A manifest may use the body of another as a blob. The list is in no particular order, so the remaining manifests are
 // retried for as long as a round makes progress.
 io::Task<Result<void>> GcRestore::restore_manifests(const oci::RepositoryName& name, const PrintLine& print,
                                                     RestoreReport& report) {

@@ -269,7 +269,7 @@ TEST(Expire, UntaggedManifestsHaveTheirOwnGracePeriod) {
   EXPECT_EQ(node.fixture.pull_blob("team/app", digest("loose")), "not_found");
   ASSERT_TRUE(node.fixture.remove("team/app", digest(list).text()));
   node.tick_and_collect(38);
-  EXPECT_EQ(node.fixture.pull("team/app", digest(child).text()), child);
+  EXPECT_TRUE(node.fixture.node->catalog().snapshot()->manifest(name("team/app"), digest(child)).value());
   node.tick_and_collect(8);
   EXPECT_EQ(node.fixture.pull("team/app", digest(child).text()), "not_found");
 }

@@ -29,11 +29,15 @@ Result<bool> SweepPolicy::keeps(catalog::Snapshot& view, const oci::RepositoryNa
   if (item.kind == catalog::SweepKind::manifest) return kept.contains(item.digest);
   if (item.kind != catalog::SweepKind::tombstone || evaluated_at == 0) return false;
   HANSA_TRY(const auto listed, view.references(name, item.digest));
-  for (const oci::Digest& child : listed ? *listed : std::vector<oci::Digest>()) {
-    HANSA_TRY(const auto present, view.manifest(name, child));
-    if (!present) continue;
-    HANSA_TRY(const bool referenced, view.is_manifest_retained(name, child));
-    if (!referenced) return true;
+  if (!listed) return false;
+  // An index may also list a manifest under an unknown media type, which makes it one of its blobs.
+  for (const auto* digests : {&listed->children, &listed->blobs}) {
+    for (const oci::Digest& child : *digests) {
+      HANSA_TRY(const auto present, view.manifest(name, child));
+      if (!present) continue;
+      HANSA_TRY(const bool referenced, view.is_manifest_retained(name, child));
+      if (!referenced) return true;
+    }
   }
   return false;
 }

@@ -1,0 +1,49 @@
+// RecentPulls is the set of manifests that clients have pulled by digest from this node and whose records may still
+// need a renewal. The registry adds to it, and maintenance empties it (maintenance/gc/pull_renewer.h).
+//
+// Thread safety: all methods may be called from any thread. note() does no I/O and does not allocate for a manifest
+// that is already in the set.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <tuple>
+#include <vector>
+
+#include "base/mutex.h"
+#include "oci/digest.h"
+#include "oci/name.h"
+
+namespace hansa::catalog {
+
+class RecentPulls {
+ public:
+  static constexpr std::size_t max_per_shard = 10'000;  // Pulls of further manifests are ignored until there is space.
+
+  struct Entry {
+    oci::RepositoryName repository;
+    oci::Digest digest;
+    std::uint64_t last_pull = 0;  // Changes with every pull of this manifest.
+  };
+
+  void note(const oci::RepositoryName& repository, const oci::Digest& digest);
+  bool contains(const oci::RepositoryName& repository, const oci::Digest& digest);
+  bool empty();
+  std::vector<Entry> list();
+  // Removes the manifest, unless it was pulled again after `entry` was listed.
+  void forget(const Entry& entry);
+
+ private:
+  struct alignas(64) Shard {
+    Mutex mutex;
+    std::uint64_t pulls HANSA_GUARDED_BY(mutex) = 0;
+    std::map<std::tuple<oci::Digest, oci::RepositoryName>, std::uint64_t, std::less<>> last_pulls
+        HANSA_GUARDED_BY(mutex);
+  };
+  Shard& shard_of(const oci::Digest& digest) { return shards_[std::hash<oci::Digest>{}(digest) % shards_.size()]; }
+
+  std::array<Shard, 16> shards_;
+};
+
+}  // namespace hansa::catalog
