@@ -349,6 +349,10 @@ int import_command(const ImportArguments& arguments) {
     if (const auto marked = importer::write_import_marker(source, *report); !marked) return fail(marked.error());
   }
   for (const auto& problem : report->problems) std::fprintf(stderr, "hansa: not imported: %s\n", problem.c_str());
+  for (const auto& tag : report->import_tags) std::printf("tagged an image without a usable name as %s\n", tag.c_str());
+  if (report->absent_children > 0) {
+    std::printf("%zu manifests that indexes list are not in the source\n", report->absent_children);
+  }
   std::printf("%zu repositories, %zu manifests, %zu tags, %zu blobs imported; %zu problems\n", report->repositories,
               report->manifests, report->tags, report->blobs, report->problems.size());
   if (report->unchanged > 0) {

@@ -117,6 +117,29 @@ bool is_zot_root(const std::string& root) {
   return fs::exists(fs::path(root) / "cache.db", ignored) || fs::exists(fs::path(root) / "meta.db", ignored);
 }
 
+bool is_registry_storage(const fs::path& layout, const std::string& source) {
+  std::error_code ignored;
+  return is_zot_root(source) || fs::is_directory(layout / ".uploads", ignored);
+}
+
+// Fails with advice if `source` is an export in a form that the importer does not read.
+Result<void> require_readable_format(const std::string& source) {
+  std::error_code ignored;
+  if (fs::is_regular_file(source, ignored)) {
+    return make_error(ErrorCode::unsupported, Subject::file,
+                      source + ": archives cannot be imported directly; unpack it (mkdir DIR && tar -xf " + source +
+                          " -C DIR) and import DIR with --copy");
+  }
+  if (!fs::is_directory(source, ignored)) {
+    return make_error(ErrorCode::not_found, Subject::file, source + ": the directory to import does not exist");
+  }
+  if (is_layout(source) || is_zot_root(source) || !fs::is_regular_file(source + "/manifest.json", ignored)) return {};
+  return make_error(ErrorCode::unsupported, Subject::file,
+                    source +
+                        ": this is a docker-archive or a skopeo dir, not an OCI layout; export the image with "
+                        "`podman save --format oci-dir`, or convert it with `skopeo copy SOURCE oci:DIR:TAG`");
+}
+
 // Fails if zot is running on `root`, because later pushes to it would be lost. zot locks its databases while it runs.
 Result<void> require_idle(const std::string& root) {
   for (const char* name : {"cache.db", "meta.db"}) {
@@ -195,10 +218,7 @@ bool changed_since_import(const std::string& root, const std::string& layout) {
 
 Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& executor, const ImportOptions& options,
                                     Logger& log) {
-  std::error_code error;
-  if (!fs::is_directory(options.source, error)) {
-    return make_error(ErrorCode::not_found, Subject::file, options.source + ": the directory to import does not exist");
-  }
+  if (!options.in_place) HANSA_CHECK(require_readable_format(options.source));
   HANSA_CHECK(require_idle(options.source));
   Importer importer(registry, log, options.copy, options.overwrite);
   std::vector<fs::path> found;
@@ -214,7 +234,8 @@ Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& 
     }
     const auto name = oci::RepositoryName::parse(repository_name(path, options));
     if (name) {
-      layouts.push_back({.path = path.string(), .repository = *name});
+      layouts.push_back(
+          {.path = path.string(), .repository = *name, .from_registry = is_registry_storage(path, options.source)});
     } else {
       importer.report().problems.push_back(path.string() + ": " + name.error().message);
     }
@@ -263,6 +284,8 @@ Result<void> import_at_start(registry::Registry& registry, io::Executor& executo
                       options.source + ": stopped before all OCI layouts were imported; the next start continues");
   }
   for (const auto& problem : report.problems) log.warn("failed to import an item", {{"error", problem}});
+  for (const auto& tag : report.import_tags)
+    log.warn("tagged an imported image that had no usable name", {{"tag", tag}});
   log.info("finished the import", {{"repositories", report.repositories},
                                    {"manifests", report.manifests},
                                    {"tags", report.tags},

@@ -5,8 +5,9 @@
 // digest, and metadata is written through the same code as for a push. Symbolic links, pipes and devices in place of a
 // layout's files are rejected.
 //
-// The import includes tags (org.opencontainers.image.ref.name), untagged manifests, nested indexes and referrers. If a
-// layout cannot be imported completely, it is reported and the import continues with the others.
+// The import includes tags (org.opencontainers.image.ref.name), untagged manifests, nested and sparse indexes, and
+// referrers. If a layout cannot be imported completely, it is reported and the import continues with the others. A
+// manifest that is left without a name gets an import tag (oci/import_tag.h), unless a registry stored it untagged.
 #pragma once
 
 #include <functional>
@@ -48,8 +49,10 @@ struct ImportReport {
   std::size_t manifests = 0;
   std::size_t tags = 0;
   std::size_t blobs = 0;
-  std::vector<std::string> complete;  // Directories of the layouts that were imported without problems.
-  std::vector<std::string> problems;  // Each message names its file.
+  std::size_t absent_children = 0;       // Manifests that an index lists and its layout does not contain.
+  std::vector<std::string> import_tags;  // As "repository:tag".
+  std::vector<std::string> complete;     // Directories of the layouts that were imported without problems.
+  std::vector<std::string> problems;     // Each message names its file.
   // How many of the problems a retry may resolve (full disk, outage, file permissions).
   std::size_t transient_problems = 0;
   // The first path that this user cannot read or link, with the reason. Empty if there is none.

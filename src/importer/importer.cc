@@ -7,12 +7,12 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
-#include <nlohmann/json.hpp>
 #include <system_error>
 #include <utility>
 
 #include "io/byte_source.h"
 #include "io/wait.h"
+#include "oci/import_tag.h"
 
 namespace hansa::importer {
 namespace {
@@ -25,7 +25,6 @@ bool is_transient(ErrorCode code) {
 }
 
 constexpr std::size_t progress_log_interval = 1000;  // Manifests between two progress log lines.
-constexpr std::string_view tag_annotation = "org.opencontainers.image.ref.name";
 
 // Checks that `path` is a regular file that can be opened with `mode`. A file to be linked needs O_RDWR, because the
 // registry must own its files. Symbolic links are rejected because their target may change or vanish, and pipes and
@@ -85,60 +84,14 @@ class FileSource final : public io::ByteSource {
   std::ifstream stream_;
 };
 
-// Returns a discarded value instead of throwing if `text` is not JSON.
-nlohmann::json parse_text(std::string_view text) {
-  return nlohmann::json::parse(text, nullptr, false);
+// A path that cannot be examined is not absent, so that the attempt to read it reports the reason.
+io::Task<bool> is_absent(std::string path) {
+  auto examine = [&path] {
+    std::error_code ignored;
+    return std::filesystem::symlink_status(path, ignored).type() == std::filesystem::file_type::not_found;
+  };
+  co_return co_await io::blocking(io::Pool::disk, std::move(examine));
 }
-
-std::string text_of(const nlohmann::json& object, const char* key) {
-  const auto found = object.find(key);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
-
-}  // namespace
-
-std::string layout_file(const std::string& layout, const oci::Digest& digest) {
-  return layout + "/blobs/" + std::string(to_string(digest.algorithm())) + "/" + digest.hex();
-}
-
-Result<LayoutIndex> parse_layout_index(std::string_view text) {
-  const auto json = parse_text(text);
-  if (!json.is_object()) return make_error(ErrorCode::invalid, Subject::file, "is not a JSON object");
-  LayoutIndex index;
-  const auto rows = json.find("manifests");
-  if (rows == json.end() || rows->is_null()) return index;
-  if (!rows->is_array()) return make_error(ErrorCode::invalid, Subject::file, "\"manifests\" is not an array");
-  for (const auto& row : *rows) {
-    const auto digest = row.is_object()
-                            ? oci::Digest::parse(text_of(row, "digest"))
-                            : Result<oci::Digest>(make_error(ErrorCode::invalid, "the entry is not an object"));
-    if (!digest) {
-      index.problems.push_back("skipped an entry of \"manifests\": " + digest.error().message);
-      continue;
-    }
-    LayoutEntry& entry = index.entries.try_emplace(*digest, LayoutEntry{.row = index.entries.size()}).first->second;
-    entry.media_type = text_of(row, "mediaType");
-    const auto annotations = row.find("annotations");
-    if (annotations == row.end() || !annotations->is_object()) continue;
-    const std::string name = text_of(*annotations, std::string(tag_annotation).c_str());
-    if (name.empty()) continue;
-    if (auto tag = oci::Tag::parse(name)) {
-      entry.tags.push_back(std::move(*tag));
-    } else {
-      index.problems.push_back("\"" + name + "\" is not a valid tag; " + digest->text() + " is imported without it");
-    }
-  }
-  return index;
-}
-
-std::string guess_media_type(std::string_view body) {
-  const auto json = parse_text(body);
-  if (!json.is_object()) return {};
-  if (auto type = text_of(json, "mediaType"); !type.empty()) return type;
-  return std::string(json.contains("manifests") ? oci::media_type::image_index : oci::media_type::image_manifest);
-}
-
-namespace {
 
 // Sorts the entries by push order, because retention ranks manifests from the same GC tick by the order of their
 // records. The modification time of a manifest's file is its push time. Ties keep the order of index.json, to which zot
@@ -171,10 +124,14 @@ std::string with_tags(const std::vector<oci::Tag>& tags) {
 
 }  // namespace
 
+std::string layout_file(const std::string& layout, const oci::Digest& digest) {
+  return layout + "/blobs/" + std::string(to_string(digest.algorithm())) + "/" + digest.hex();
+}
+
 io::Task<void> Importer::run(std::vector<OciLayout> layouts) {
   const io::TaskContext& context = co_await io::current_context();
   for (const OciLayout& layout : layouts) {
-    imported_.clear();
+    progress_ = {};
     const std::size_t problems = report_.problems.size();
     auto imported = co_await import_layout(layout);
     report_.stopped = context.cancelled();
@@ -205,16 +162,49 @@ io::Task<Result<void>> Importer::import_layout(OciLayout layout) {
   for (const auto& [digest, entry] : in_order_of_push(*index, layout.path)) {
     if (context.cancelled()) break;
     auto imported = co_await import_manifest(layout, digest, entry.media_type, entry.tags, max_layout_depth);
-    if (!imported)
-      report_problem(layout.path + ": the manifest " + digest.text() + with_tags(entry.tags), imported.error());
+    if (imported) continue;
+    report_problem(layout.path + ": the manifest " + digest.text() + with_tags(entry.tags), imported.error());
+    // After a transient problem the import is repeated, and then finds the proper names.
+    if (!is_transient(imported.error().code)) progress_.failed = true;
   }
+  co_await tag_unnamed(layout, *index);
   co_return Result<void>{};
+}
+
+bool Importer::needs_import_tag(const OciLayout& layout, const LayoutIndex& index, const oci::Digest& digest) const {
+  const ImportedManifest& manifest = progress_.manifests.at(digest);
+  if (manifest.tagged) return false;
+  const auto entry = index.entries.find(digest);
+  if (entry != index.entries.end() && entry->second.named) return true;
+  if (progress_.children.contains(digest)) return false;
+  if (manifest.subject && progress_.manifests.contains(*manifest.subject)) return false;
+  // It may be a child or a referrer of a manifest that could not be imported.
+  return !layout.from_registry || progress_.failed || !index.problems.empty();
+}
+
+io::Task<void> Importer::tag_unnamed(OciLayout layout, const LayoutIndex& index) {
+  std::map<oci::Digest, std::string> media_types;
+  for (const auto& [digest, manifest] : progress_.manifests) {
+    if (needs_import_tag(layout, index, digest)) media_types.emplace(digest, manifest.media_type);
+  }
+  progress_.blobs.clear();  // Garbage collection may have removed some of them since.
+  const io::TaskContext& context = co_await io::current_context();
+  for (const auto& [digest, media_type] : media_types) {
+    if (context.cancelled()) co_return;
+    const std::vector<oci::Tag> tags{oci::import_tag(digest)};
+    auto tagged = co_await import_manifest(layout, digest, media_type, tags, max_layout_depth);
+    if (!tagged) {
+      report_problem(layout.path + ": the manifest " + digest.text() + with_tags(tags), tagged.error());
+    } else if (progress_.manifests.at(digest).tagged) {
+      report_.import_tags.push_back(layout.repository.text() + ":" + tags.front().text());
+    }
+  }
 }
 
 io::Task<Result<void>> Importer::import_manifest(OciLayout layout, oci::Digest digest, std::string media_type,
                                                  std::vector<oci::Tag> tags, std::size_t depth) {
   if (depth == 0) co_return make_error(ErrorCode::invalid, Subject::manifest, "indexes are nested too deeply");
-  if (imported_.contains(digest) && tags.empty()) co_return Result<void>{};
+  if (progress_.manifests.contains(digest) && tags.empty()) co_return Result<void>{};
   auto read = [path = layout_file(layout.path, digest), digest]() -> Result<std::string> {
     HANSA_TRY(auto body, read_whole(path, oci::max_manifest_size));
     if (oci::Digest::compute(digest.algorithm(), as_bytes(body)) != digest) {
@@ -225,9 +215,15 @@ io::Task<Result<void>> Importer::import_manifest(OciLayout layout, oci::Digest d
   HANSA_CO_TRY(std::string body, co_await io::blocking(io::Pool::disk, std::move(read)));
   if (media_type.empty()) media_type = guess_media_type(body);
   HANSA_CO_TRY(auto manifest, oci::parse_manifest(media_type, as_bytes(body)));
-  HANSA_CO_CHECK(co_await import_references(layout, std::move(manifest), depth));
-  HANSA_CO_CHECK(co_await put(layout.repository, digest, std::move(media_type), std::move(body), std::move(tags)));
-  if (imported_.insert(digest).second && ++report_.manifests % progress_log_interval == 0) {
+  HANSA_CO_CHECK(co_await import_references(layout, manifest, depth));
+  HANSA_CO_TRY(tags, co_await free_tags(layout.repository, digest, std::move(tags)));
+  HANSA_CO_CHECK(co_await put(layout.repository, digest, media_type, std::move(body), tags));
+  for (const auto& child : manifest.children) progress_.children.insert(child.digest);
+  const auto [imported, is_new] = progress_.manifests.try_emplace(digest);
+  imported->second.media_type = std::move(media_type);
+  if (manifest.subject) imported->second.subject = manifest.subject->digest;
+  if (!tags.empty()) imported->second.tagged = true;
+  if (is_new && ++report_.manifests % progress_log_interval == 0) {
     log_.info("import in progress", {{"manifests", report_.manifests}, {"repository", layout.repository.text()}});
   }
   co_return Result<void>{};
@@ -238,24 +234,52 @@ io::Task<Result<void>> Importer::import_references(OciLayout layout, oci::Manife
     HANSA_CO_CHECK(co_await import_blob(layout, blob.digest));
   }
   for (const auto& child : manifest.children) {
-    HANSA_CO_CHECK(co_await import_manifest(layout, child.digest, child.media_type, {}, depth - 1));
+    HANSA_CO_CHECK(co_await import_child(layout, child, depth - 1));
   }
+  HANSA_CO_CHECK(co_await confirm_children(layout, manifest.children, depth - 1));
   // A non-distributable layer need not be in the layout. Import it if it is.
   for (const auto& layer : manifest.foreign) {
-    auto check_exists = [file = layout_file(layout.path, layer.digest)] {
-      std::error_code ignored;
-      return std::filesystem::exists(file, ignored);
-    };
-    const bool is_here = co_await io::blocking(io::Pool::disk, std::move(check_exists));
-    if (!is_here) continue;
+    const bool absent = co_await is_absent(layout_file(layout.path, layer.digest));
+    if (absent) continue;
     auto imported = co_await import_blob(layout, layer.digest);
     if (!imported) report_problem(layout.path + ": the layer " + layer.digest.text(), imported.error());
   }
   co_return Result<void>{};
 }
 
+io::Task<Result<void>> Importer::import_child(OciLayout layout, oci::Descriptor child, std::size_t depth) {
+  if (progress_.skipped.contains(child.digest)) co_return Result<void>{};
+  const bool absent = co_await is_absent(layout_file(layout.path, child.digest));
+  if (absent) {
+    ++report_.absent_children;
+  } else {
+    auto imported = co_await import_manifest(layout, child.digest, child.media_type, {}, depth);
+    if (imported || is_transient(imported.error().code)) co_return imported;
+    report_problem(layout.path + ": the manifest " + child.digest.text() + " of an index", imported.error());
+    progress_.failed = true;
+  }
+  progress_.skipped.insert(child.digest);
+  co_return Result<void>{};
+}
+
+// The registry accepts an index whose children are missing. The HEAD request also renews the child (H6).
+io::Task<Result<void>> Importer::confirm_children(OciLayout layout, std::vector<oci::Descriptor> children,
+                                                  std::size_t depth) {
+  for (const auto& child : children) {
+    if (!progress_.manifests.contains(child.digest)) continue;
+    const auto present = co_await registry_.head_manifest(access_, layout.repository, child.digest);
+    if (present) continue;
+    if (present.error().code != ErrorCode::not_found) co_return present.error();
+    progress_.manifests.erase(child.digest);
+    --report_.manifests;
+    progress_.blobs.clear();
+    HANSA_CO_CHECK(co_await import_child(layout, child, depth));
+  }
+  co_return Result<void>{};
+}
+
 io::Task<Result<void>> Importer::import_blob(OciLayout layout, oci::Digest digest) {
-  if (imported_.contains(digest)) co_return Result<void>{};
+  if (progress_.blobs.contains(digest)) co_return Result<void>{};
   auto present = co_await registry_.head_blob(access_, layout.repository, digest);
   bool here = present.has_value();
   if (!here) {
@@ -266,7 +290,7 @@ io::Task<Result<void>> Importer::import_blob(OciLayout layout, oci::Digest diges
     HANSA_CO_CHECK(co_await import_file(layout.repository, digest, layout_file(layout.path, digest)));
     ++report_.blobs;
   }
-  imported_.insert(digest);
+  progress_.blobs.insert(digest);
   co_return Result<void>{};
 }
 
@@ -308,7 +332,6 @@ io::Task<Result<std::vector<oci::Tag>>> Importer::free_tags(oci::RepositoryName 
 
 io::Task<Result<void>> Importer::put(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
                                      std::string body, std::vector<oci::Tag> tags) {
-  HANSA_CO_TRY(tags, co_await free_tags(repository, digest, std::move(tags)));
   std::size_t done = 0;
   do {
     const std::size_t count = std::min(tags.size() - done, registry::max_tags_per_push);
@@ -318,7 +341,8 @@ io::Task<Result<void>> Importer::put(oci::RepositoryName repository, oci::Digest
                                 .media_type = media_type,
                                 .body = body,
                                 .if_match = {},
-                                .if_none_match = false};
+                                .if_none_match = false,
+                                .check_sizes = false};
     auto pushed = co_await registry_.put_manifest(access_, repository, std::move(push));
     if (!pushed) co_return std::move(pushed).error();
     done += count;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "auth/access.h"
 #include "base/log.h"
 #include "importer/import.h"
+#include "importer/layout_index.h"
 #include "io/task.h"
 #include "oci/manifest.h"
 #include "oci/name.h"
@@ -21,25 +23,10 @@ namespace hansa::importer {
 struct OciLayout {
   std::string path;
   oci::RepositoryName repository;
+  // True for the storage of a registry, which leaves untagged manifests to garbage collection. In an export, a manifest
+  // without a name is there because the user wants it.
+  bool from_registry = false;
 };
-
-// All entries of an index.json that have the same digest.
-struct LayoutEntry {
-  std::string media_type = {};
-  std::vector<oci::Tag> tags = {};
-  std::size_t row = 0;  // Position of the first of them.
-};
-
-struct LayoutIndex {
-  std::map<oci::Digest, LayoutEntry> entries;
-  std::vector<std::string> problems;
-};
-
-// Parses an index.json. "manifests" may be null, as in a newly created layout.
-Result<LayoutIndex> parse_layout_index(std::string_view text);
-
-// Returns the media type of a manifest whose index entry has none, from its mediaType field or else from its structure.
-std::string guess_media_type(std::string_view body);
 
 // Returns the path of a blob in a layout.
 std::string layout_file(const std::string& layout, const oci::Digest& digest);
@@ -54,11 +41,31 @@ class Importer {
   ImportReport& report() { return report_; }
 
  private:
+  struct ImportedManifest {
+    std::string media_type;
+    std::optional<oci::Digest> subject;
+    bool tagged = false;
+  };
+  struct LayoutProgress {  // What has been imported from the current layout.
+    std::set<oci::Digest> blobs;
+    std::map<oci::Digest, ImportedManifest> manifests;
+    std::set<oci::Digest> children;  // Those that an imported index lists.
+    std::set<oci::Digest> skipped;   // Manifests that are absent, or whose failure has been reported.
+    bool failed = false;             // A manifest could not be imported.
+  };
+
   io::Task<Result<void>> import_layout(OciLayout layout);
+  // Gives an import tag to each imported manifest that garbage collection would otherwise take against the user's wish.
+  io::Task<void> tag_unnamed(OciLayout layout, const LayoutIndex& index);
+  bool needs_import_tag(const OciLayout& layout, const LayoutIndex& index, const oci::Digest& digest) const;
   // Imports a manifest and everything that it references, unless that has been done already.
   io::Task<Result<void>> import_manifest(OciLayout layout, oci::Digest digest, std::string media_type,
                                          std::vector<oci::Tag> tags, std::size_t depth);
   io::Task<Result<void>> import_references(OciLayout layout, oci::Manifest manifest, std::size_t depth);
+  // Fails only if a retry may succeed. An index is imported without the children that are absent or damaged.
+  io::Task<Result<void>> import_child(OciLayout layout, oci::Descriptor child, std::size_t depth);
+  // Imports those children again that garbage collection has removed during a long import.
+  io::Task<Result<void>> confirm_children(OciLayout layout, std::vector<oci::Descriptor> children, std::size_t depth);
   io::Task<Result<void>> import_blob(OciLayout layout, oci::Digest digest);
   io::Task<Result<void>> import_file(oci::RepositoryName repository, oci::Digest digest, std::string path);
   io::Task<Result<void>> put(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
@@ -74,7 +81,7 @@ class Importer {
   const bool overwrite_;
   const auth::Access access_;
   ImportReport report_;
-  std::set<oci::Digest> imported_;  // Digests imported from the current layout.
+  LayoutProgress progress_;
 };
 
 }  // namespace hansa::importer

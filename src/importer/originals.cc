@@ -83,7 +83,8 @@ void Remover::remove(const fs::path& layout) {
                         "missing or corrupt there; run `hansa scrub` first and keep the files that it reports");
     return;
   }
-  for (const char* name : {"blobs", ".uploads", "index.json", "oci-layout"}) fs::remove(layout / name, ignored);
+  for (const char* name : {"blobs", ".uploads", ".sync", "index.json", "oci-layout"})
+    fs::remove(layout / name, ignored);
   ++out_.layouts;
   const fs::path uploads = layout / ".uploads";
   if (fs::exists(uploads, ignored)) out_.kept.push_back(uploads.string() + ": unfinished uploads of another registry");

@@ -18,6 +18,7 @@ import hansa_testing as ht
 pytestmark = [pytest.mark.release_only, pytest.mark.nightly]
 
 ZOT = pathlib.Path(os.environ.get('ZOT_BIN', ht.CLIENTS / 'zot'))
+ZOT_SYNC = ht.CLIENTS / 'zot-sync'  # built with the extension for mirroring
 ACTIONS = ['read', 'create', 'update', 'delete']
 USERS = {'alice': 'one', 'bob': 'two', 'root': 'three'}
 GROUPS = ['dev', 'ops']
@@ -147,6 +148,35 @@ class BesideZot(ht.TestCase):
         self.assertEqual(len({repository for repository, _ in before}), len(REPOSITORIES))
         with ht.Server(self.directory / 'hansa', root=root) as server:
             self.assertEqual(content(server), before)
+
+    @unittest.skipUnless(ZOT_SYNC.exists(), 'zot-sync was not found; build it with ./dev zot')
+    def test_root_of_an_on_demand_mirror_is_taken_over_with_all_its_tags(self):
+        upstream, root = self.server('upstream'), self.directory / 'root'
+        # For each index, the children that a client pulls through the mirror.
+        wanted = {'none': [], 'first': [0], 'second': [1], 'all': [0, 1]}
+        paths, absent = [f'/v2/lib/app/manifests/{tag}' for tag in ('single', *wanted)], []
+        push(upstream, 'lib/app', 'single')
+        for tag, pulled in wanted.items():
+            children = [push(upstream, 'lib/app', f'{tag}-{name}') | {'platform': {'os': 'linux', 'architecture': name}}
+                        for name in ('amd64', 'arm64')]
+            upstream.push_manifest('lib/app', tag, {'schemaVersion': 2, 'mediaType': ht.OCI_INDEX, 'manifests': children},
+                                   ht.OCI_INDEX)
+            for number, child in enumerate(children):
+                (paths if number in pulled else absent).append(f'/v2/lib/app/manifests/{child["digest"]}')
+        paths += [f'/v2/lib/app/blobs/{ht.sha256(blob)}' for blob in (b'{}', b'what all have')]
+        sync = {'enable': True, 'registries': [{'urls': [f'http://127.0.0.1:{upstream.port}'], 'onDemand': True,
+                                                'tlsVerify': False}]}
+        with ht.Server(self.directory / 'zot', root=root, program=ZOT_SYNC, config={'extensions': {'sync': sync}}) as zot:
+            before = {path: read(zot, path) for path in paths}
+        upstream.stop()
+        server = self.server(root=root, config={'storage': {'gcDelay': '4s', 'gcInterval': '1s'}})
+        self.assertIn('may be removed', (root / 'imported').read_text())
+        garbage = push(server, 'zz/garbage', None)['digest']
+        ht.wait_for(lambda: server.request('GET', f'/v2/zz/garbage/blobs/{garbage}').status == 404, 120,
+                    'an untagged manifest that is younger than the import is collected')
+        self.assertEqual(json.loads(read(server, '/v2/lib/app/tags/list'))['tags'], sorted(['single', *wanted]))
+        self.assertEqual({path: read(server, path) for path in paths}, before)
+        self.assertEqual([server.request('GET', path).status for path in absent], [404] * 4)
 
     def test_permissions_match_those_of_zot(self):
         for program in (ZOT, ht.BINARY):

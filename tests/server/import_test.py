@@ -169,7 +169,7 @@ class Import(ht.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         server.start()
         self.assertEqual(json.loads(server.request('GET', '/v2/app/tags/list').body)['tags'], ['v1', 'v2'])
-        self.assertEqual(server.request('GET', 'a deleted image was imported again').status, 404, 'it was deleted here')
+        self.assertEqual(server.request('GET', '/v2/other/manifests/v1').status, 404, 'a deleted image was imported again')
 
     def test_directory_imported_in_place_can_also_be_imported_elsewhere(self):
         source, root = self.directory / 'zot', self.directory / 'root'

@@ -6,6 +6,7 @@
 
 #include "base/mutant.h"
 #include "maintenance/stats/counters.h"
+#include "oci/import_tag.h"
 
 namespace hansa::maintenance {
 namespace {
@@ -69,7 +70,7 @@ class TagScan {
     const io::Duration ago = std::chrono::milliseconds(age);
     if (const auto subject = subject_in_tag(entry.tag.text()))
       return add_referrer_tag(view, std::move(entry), *subject, ago);
-    if (policy_.keep_tags.empty()) return {};
+    if (policy_.keep_tags.empty() || entry.tag == oci::import_tag(entry.record.digest)) return {};
     Candidate candidate{.name = entry.tag.text(), .pushed_ago = ago, .pulled_ago = {}, .pulled_ms = 0, .mod = pushed};
     // Many clients resolve a tag with HEAD and then pull by digest.
     pulls_.apply_to(times_, {":" + entry.tag.text(), entry.record.digest.text()}, candidate);
