@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "catalog/plan/addresses.h"
 #include "meta/etcd/store.h"
 
 namespace hansa::managed_etcd {
@@ -73,9 +74,21 @@ bool is_orphaned(const ClusterState& cluster, const Voter& voter) {
   return voter.learner;  // A learner without a node would block all other changes.
 }
 
+// Returns true if a live node has the address of the dead node `owner` or of its voter. The other members reached that
+// node there when it joined, so the voter is not about to return.
+bool has_successor(const ClusterState& cluster, const VoterNode& owner, const Voter& voter) {
+  return std::ranges::any_of(cluster.nodes, [&](const VoterNode& node) {
+    if (!node.alive || !node.active) return false;
+    const RegistrationEntry* registration = registration_of(cluster, node.id);
+    return catalog::is_same_address(node.address, owner.address) ||
+           (registration != nullptr && catalog::is_same_address(registration->record.peer_url, voter.peer_url));
+  });
+}
+
 bool is_replaceable(const ClusterState& cluster, const Voter& voter) {
   const VoterNode* node = node_of(cluster, owner_of(cluster, voter));
-  return node != nullptr && node->dead_too_long && !voter.responding;
+  if (node == nullptr || voter.responding) return false;
+  return node->dead_too_long || (!node->alive && has_successor(cluster, *node, voter));
 }
 
 VoterStep removal_of(const Voter& voter) {
@@ -122,15 +135,17 @@ VoterStep space_step(const ClusterState& cluster) {
   return {};
 }
 
-// A new machine may have the host name, and thus the address, of a dead one. etcd rejects a second member at the same
-// address, so the dead member is removed first.
+// Makes space for the node of `registration`, or adds it. etcd adds no member while a voter is unreachable, so a dead
+// voter is removed first. That costs no fault tolerance, because the dead voter did not contribute to the quorum.
 VoterStep add_step(const ClusterState& cluster, const RegistrationEntry& registration) {
+  for (const auto& voter : cluster.voters) {
+    if (is_replaceable(cluster, voter) && may_remove(cluster, voter)) return removal_of(voter);
+  }
   const auto at_address = [&registration](const Voter& voter) {
     return !voter.peer_url.empty() && voter.peer_url == registration.record.peer_url;
   };
-  const auto occupant = std::ranges::find_if(cluster.voters, at_address);
-  if (occupant == cluster.voters.end()) return {.kind = Kind::add, .member = 0, .node = registration.node};
-  return is_replaceable(cluster, *occupant) && may_remove(cluster, *occupant) ? removal_of(*occupant) : VoterStep{};
+  if (std::ranges::any_of(cluster.voters, at_address)) return {};  // etcd rejects a second member at an address.
+  return {.kind = Kind::add, .member = 0, .node = registration.node};
 }
 
 VoterStep membership_step(const ClusterState& cluster) {
@@ -144,7 +159,7 @@ VoterStep membership_step(const ClusterState& cluster) {
     has_learner = true;
     const RegistrationEntry* registration = registration_of(cluster, owner_of(cluster, voter));
     const bool started = registration != nullptr && registration->record.state == RegistrationState::started;
-    if (voter.unresponsive_too_long) return removal_of(voter);
+    if (voter.unresponsive_too_long || is_replaceable(cluster, voter)) return removal_of(voter);
     const bool caught_up = voter.responding && voter.applied + promote_lag >= cluster.leader_applied;
     if (started && caught_up) return {.kind = Kind::promote, .member = voter.id, .node = {}};
   }
@@ -163,8 +178,7 @@ VoterStep membership_step(const ClusterState& cluster) {
   for (const auto& voter : cluster.voters) {
     if (replaceable(voter) && may_remove(cluster, voter)) return removal_of(voter);
   }
-  // A dead voter has returned after its replacement was promoted. An even number of voters tolerates no more failures
-  // than one voter fewer.
+  // An even number of voters tolerates no more failures than one voter fewer.
   const bool all_answer = std::ranges::all_of(cluster.voters, &Voter::responding);
   if (all_answer && may_remove(cluster, cluster.voters.back())) return removal_of(cluster.voters.back());
   return {};

@@ -10,9 +10,10 @@
 //    two (or are all that remain). One of two voters is removed only while both respond.
 //  - A learner is promoted only if it responds, has caught up with the leader, and its node has recorded that it
 //    started it.
-//  - The member of a permanently removed node is removed. The member of a node that has been dead for a long time is
-//    removed after a replacement has been promoted, or before that if the replacement has the same address.
-//  - A surplus voter is removed once all voters respond. This happens when a dead voter returns after being replaced.
+//  - The member of a permanently removed node is removed.
+//  - The voter of a dead node is replaced if another node is waiting: at once if a live node has its address, and
+//    otherwise after a long time. It is removed first, because etcd adds no member while a voter is unreachable.
+//  - A surplus voter is removed once all voters respond.
 //  - A learner that has not responded for a long time is removed, and the node that has waited longest is added next.
 //  - A cluster of two nodes stays at two voters and is reported as degraded.
 //  - If all voters respond and no other step is due, databases are defragmented one at a time, the leader's last. etcd
@@ -54,6 +55,7 @@ struct VoterNode {  // A node of the Hansa cluster.
   // Whether it was permanently removed from the cluster.
   bool gone = false;
   bool dead_too_long = false;  // Whether it has been dead for longer than the repair delay.
+  std::string address = {};    // Its peer address.
 };
 
 // The input of the planner.

@@ -288,20 +288,37 @@ TEST_F(VoterStepTest, RemovesOneOfTwoVotersOnlyWhileBothRespond) {
   EXPECT_EQ(step().kind, Kind::none) << "the remaining voter has no quorum alone";
 }
 
-// etcd refuses a second member at an address.
-TEST_F(VoterStepTest, DeadVoterIsRemovedFirstIfReplacementHasSameAddress) {
+TEST_F(VoterStepTest, ReplacementAtTheAddressOfADeadVoterTakesOverAtOnce) {
   Voter& dead = add_voter("c");
   dead.peer_url = "https://host:5380";
   dead.responding = false;
   cluster.nodes[2].alive = false;
   registration("d", RegistrationState::requested);
   cluster.registrations.back().record.peer_url = dead.peer_url;
-  EXPECT_EQ(step().kind, Kind::none) << "it may come back";
-  cluster.nodes[2].dead_too_long = true;
+  dead.responding = true;
+  EXPECT_EQ(step().kind, Kind::none) << "its etcd still runs";
+  dead.responding = false;
+  cluster.voters[1].responding = false;
+  EXPECT_EQ(step().kind, Kind::none) << "the others have no quorum";
+  cluster.voters[1].responding = true;
   ASSERT_EQ(step().kind, Kind::remove);
   EXPECT_EQ(step().member, dead.id);
   cluster.voters.pop_back();
   EXPECT_EQ(step().kind, Kind::add);
+}
+
+// etcd adds no member while a voter is unreachable.
+TEST_F(VoterStepTest, DeadVoterIsRemovedBeforeASpareNodeIsAdded) {
+  add_voter("c").responding = false;
+  cluster.nodes[2].alive = false;
+  cluster.nodes[2].dead_too_long = true;
+  EXPECT_EQ(step().kind, Kind::none) << "no node is waiting";
+  registration("d", RegistrationState::requested);
+  EXPECT_EQ(step().kind, Kind::remove);
+  cluster.nodes[2].dead_too_long = false;
+  EXPECT_EQ(step().kind, Kind::none) << "it may come back";
+  cluster.nodes[2].address = cluster.nodes[3].address = "host:5001";
+  EXPECT_EQ(step().kind, Kind::remove) << "the spare node has its peer address";
 }
 
 // Otherwise the learner would block all other changes forever.

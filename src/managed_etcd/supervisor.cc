@@ -227,8 +227,9 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
       VoterRegistration started = registration->record;
       started.state = RegistrationState::started;
       HANSA_CO_CHECK(co_await put_registration(options_.node, std::move(started), registration->mod));
+      co_return Result<void>{};
     }
-    co_return co_await update_peer_url(*state.marker);
+    co_return co_await update_peer_url(*state.marker, std::move(registration));
   }
   if (state.running) {
     HANSA_CO_TRY(const bool stays, co_await stays_only_voter());
@@ -237,7 +238,10 @@ io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
     auto stop = [this] { return process_.stop(std::chrono::seconds(5)); };
     HANSA_CO_CHECK(co_await io::blocking(io::Pool::programs, std::move(stop)));
   }
-  if (granted) co_return co_await join_as_learner(*std::move(registration));
+  // A corrected address needs a new registration. etcd would otherwise spend 30 s trying to resolve the wrong one.
+  if (granted && registration->record.peer_url == peer_url(options_.etcd)) {
+    co_return co_await join_as_learner(*std::move(registration));
+  }
   co_return co_await request_registration(registration);
 }
 
@@ -281,13 +285,19 @@ io::Task<Result<bool>> ManagedEtcd::was_removed(EtcdMarker marker) {
 
 // Updates this voter's peer URL once per start, because the address may have changed. etcd publishes the client URL
 // itself.
-io::Task<Result<void>> ManagedEtcd::update_peer_url(EtcdMarker marker) {
+io::Task<Result<void>> ManagedEtcd::update_peer_url(EtcdMarker marker, std::optional<RegistrationEntry> registration) {
   if (peer_url_checked_) co_return Result<void>{};
   HANSA_CO_TRY(const auto reply, co_await members());
   const std::string url = peer_url(options_.etcd);
   for (const auto& member : reply.members) {
     if (member.name != options_.node && member_text(member.id) != marker.member) continue;
     if (std::ranges::find(member.peer_urls, url) == member.peer_urls.end()) {
+      // In etcd 3.4, an update makes a learner appear as a voter although Raft has not promoted it. The learner is
+      // replaced instead, and its etcd exits when the leader removes it.
+      if (member.learner) {
+        if (!registration || registration->record.member != member_text(member.id)) co_return Result<void>{};
+        co_return co_await request_registration(registration);
+      }
       ports_.log.info("updating the peer address of the local etcd voter", {{"url", url}});
       const auto channel = last_responder_;
       if (!channel) co_return make_error(ErrorCode::unavailable, "no etcd voter is responding");

@@ -140,7 +140,7 @@ class ManagedEtcd {
   io::Task<Result<void>> restart_or_archive(EtcdMarker marker);
   io::Task<Result<bool>> stays_only_voter();
   io::Task<Result<bool>> was_removed(EtcdMarker marker);
-  io::Task<Result<void>> update_peer_url(EtcdMarker marker);
+  io::Task<Result<void>> update_peer_url(EtcdMarker marker, std::optional<RegistrationEntry> registration);
   io::Task<Result<void>> request_registration(const std::optional<RegistrationEntry>& registration);
   io::Task<Result<void>> join_as_learner(RegistrationEntry registration);
   io::Task<Result<std::string>> initial_cluster(RegistrationEntry registration);

@@ -31,6 +31,16 @@ bool reports_no_space(const meta::etcd::StatusReply& status) {
   return std::ranges::any_of(status.errors, [](const std::string& text) { return text.contains(no_space); });
 }
 
+// Returns the responding voter that has applied the most entries, other than `except`. Returns null if there is none.
+const Voter* best_other_voter(const ClusterState& cluster, std::uint64_t except) {
+  const Voter* best = nullptr;
+  for (const auto& voter : cluster.voters) {
+    if (voter.id == except || voter.learner || !voter.responding) continue;
+    if (best == nullptr || voter.applied > best->applied) best = &voter;
+  }
+  return best;
+}
+
 // Returns the number of voters that `node` is configured with, or 0 if it publishes no valid number.
 std::size_t configured_voters(const catalog::NodeRecord& node) {
   const auto setting = node.settings.find(std::string(voters_rule));
@@ -187,7 +197,8 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
                                .active = node.record.state == catalog::NodeState::active,
                                .alive = alive.has_value(),
                                .gone = node.record.state == catalog::NodeState::gone,
-                               .dead_too_long = now - since > repair_delay});
+                               .dead_too_long = now - since > repair_delay,
+                               .address = node.record.addresses.peer});
     }
   }
   const MutexLock guard(mutex_);
@@ -205,6 +216,15 @@ io::Task<Result<void>> ManagedEtcd::execute(VoterStep step) {
   const auto channel = last_responder_;
   if (!channel) co_return make_error(ErrorCode::unavailable, "no etcd voter is responding");
   if (step.kind == VoterStep::Kind::remove) {
+    // Removing the leader would stop all requests until an election ends. A later round removes it as a follower.
+    const auto leaving = std::ranges::find(cluster.voters, step.member, &Voter::id);
+    const Voter* successor = best_other_voter(cluster, step.member);
+    if (leaving != cluster.voters.end() && leaving->leader && successor != nullptr) {
+      ports_.log.info("moving etcd's leadership away from a voter that will be removed",
+                      {{"voter", member_text(step.member)}, {"node", leaving->name}});
+      HANSA_CO_TRY(const auto leader, maintenance(settings_of(leaving->client_url)));
+      co_return co_await leader->move_leader(successor->id, change_deadline);
+    }
     ports_.log.warn("removing an etcd voter that has left, been replaced or lost its data",
                     {{"voter", member_text(step.member)}, {"node", node_name(cluster, step.member)}});
     co_return co_await channel->member_remove(step.member, change_deadline);
