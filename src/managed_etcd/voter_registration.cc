@@ -27,10 +27,6 @@ RegistrationState parse_state(std::string_view text) {
   return RegistrationState::unknown;
 }
 
-std::string registration_key(const std::string& node) {
-  return std::string(registration_prefix) + node;
-}
-
 Result<RegistrationEntry> parse_entry(const meta::KeyValue& record) {
   RegistrationEntry registration{
       .node = record.key.substr(registration_prefix.size()), .record = {}, .mod = record.mod};
@@ -39,6 +35,10 @@ Result<RegistrationEntry> parse_entry(const meta::KeyValue& record) {
 }
 
 }  // namespace
+
+std::string registration_key(const std::string& node) {
+  return std::string(registration_prefix) + node;
+}
 
 std::string member_text(std::uint64_t id) {
   constexpr std::string_view digits = "0123456789abcdef";

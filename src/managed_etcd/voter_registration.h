@@ -39,6 +39,9 @@ struct RegistrationEntry {
 // Formats an etcd member id in hexadecimal, as etcd's own tools do.
 std::string member_text(std::uint64_t id);
 
+// Returns the key under which the registration of `node` is stored.
+std::string registration_key(const std::string& node);
+
 std::string encode(const VoterRegistration& record);
 Result<VoterRegistration> decode_registration(std::string_view value);
 Result<std::vector<RegistrationEntry>> read_registrations(catalog::Snapshot& view);

@@ -65,6 +65,7 @@ io::Task<Result<void>> RealNode::await_metadata() {
   catalog::Catalog::Read read = [store = etcd_store_.get()] { return store->read(); };
   HANSA_CO_TRY(catalog_,
                catalog::Catalog::open(*etcd_store_, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
+  if (options_.cluster->admit) HANSA_CO_CHECK(co_await options_.cluster->admit());
   co_return Result<void>{};
 }
 

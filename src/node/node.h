@@ -102,6 +102,9 @@ struct ClusterOptions {
   std::size_t backfill_concurrency = cluster::default_backfill_concurrency;  // The number of concurrent backfills.
   std::map<std::string, std::string> rules;        // Hashes of the settings that must match on all members, by name.
   std::function<VoterSummary()> voters = nullptr;  // Null if etcd is managed externally.
+  io::Duration stop_delay{};  // The least time for which a draining node stays a member while it reports not ready.
+  // Optional. Runs once the metadata store responds and before the node writes to it. An error ends the start.
+  std::function<io::Task<Result<void>>()> admit = nullptr;
 };
 
 // The number of corrupt files that a cluster member keeps in quarantine. It can be small, because other members have
@@ -142,7 +145,7 @@ struct Options {
 
 // A snapshot of the node's state for metrics. Counters are totals since the node started.
 struct Status {
-  bool ready = false;         // Also false for a member that was drained or forgotten but still serves requests.
+  bool ready = false;         // Also false for a member that is draining or has left but still serves requests.
   std::uint64_t uploads = 0;  // Open upload sessions.
   registry::UploadRefusals refused_uploads;
   std::uint64_t repositories = 0;

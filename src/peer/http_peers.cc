@@ -54,8 +54,12 @@ io::Task<Result<http::ClientResponse>> HttpPeers::send_call(const Call& call, co
 }
 
 io::Task<Result<io::PeerResponse>> HttpPeers::call(io::NodeId to, io::PeerRequest request) {
-  const auto address = resolver_(to);
+  auto address = resolver_(to);
   if (!address) co_return make_error(ErrorCode::unavailable, "no address is known for node " + to.value());
+  co_return co_await call_at(*std::move(address), std::move(to), std::move(request));
+}
+
+io::Task<Result<io::PeerResponse>> HttpPeers::call_at(std::string address, io::NodeId to, io::PeerRequest request) {
   for (int attempt = 0; attempt < max_attempts; ++attempt) {
     Call call{.verb = request.verb,
               .arguments = request.arguments,
@@ -66,9 +70,9 @@ io::Task<Result<io::PeerResponse>> HttpPeers::call(io::NodeId to, io::PeerReques
               .body = request.body != nullptr};
     {
       const MutexLock lock(lock_);
-      call.boot = boots_[to];
+      call.boot = boots_[address];
     }
-    HANSA_CO_TRY(auto response, co_await send_call(call, *address, request));
+    HANSA_CO_TRY(auto response, co_await send_call(call, address, request));
     auto reply = read_reply(response.status, response.headers);
     if (!reply || !has_valid_mac(*reply, response.headers, call.nonce, options_.secret)) {
       co_return unauthenticated_reply_error(to, response.status);
@@ -82,7 +86,7 @@ io::Task<Result<io::PeerResponse>> HttpPeers::call(io::NodeId to, io::PeerReques
     }
     if (reply->status != challenge) co_return read_error(reply->text);
     const MutexLock lock(lock_);
-    boots_[to] = std::move(reply->text);
+    boots_[address] = std::move(reply->text);
   }
   co_return make_error(ErrorCode::unavailable, "node " + to.value() + " keeps changing its boot nonce; try again");
 }

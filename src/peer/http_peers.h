@@ -63,6 +63,10 @@ class HttpPeers final : public io::PeerNetwork {
 
   io::Task<Result<io::PeerResponse>> call(io::NodeId to, io::PeerRequest request) override;
   void serve(Handler handler) override;
+  // Like call(), but sends the request to `address` instead of the address that the resolver knows.
+  io::Task<Result<io::PeerResponse>> call_at(std::string address, io::NodeId to, io::PeerRequest request);
+  // Sets the handler of one verb, which also applies while the node is starting or stopping.
+  void serve_always(std::string verb, Handler handler);
 
   // Returns the handler for a dedicated peer listener. If `join` is null, joins are rejected. This object must outlive
   // that listener.
@@ -86,7 +90,8 @@ class HttpPeers final : public io::PeerNetwork {
   std::unique_ptr<http::Client> client_;
   ReplayGuard guard_;
   Mutex lock_;
-  std::map<io::NodeId, std::string> boots_ HANSA_GUARDED_BY(lock_);  // The last known boot nonce of each peer.
+  std::map<std::string, std::string> boots_ HANSA_GUARDED_BY(lock_);  // The last known boot nonce at each address.
+  std::map<std::string, std::shared_ptr<const Handler>> verb_handlers_ HANSA_GUARDED_BY(lock_);
   std::shared_ptr<const Handler> handler_ HANSA_GUARDED_BY(lock_);
 };
 

@@ -34,6 +34,11 @@ void HttpPeers::serve(Handler handler) {
   handler_ = std::make_shared<const Handler>(std::move(handler));
 }
 
+void HttpPeers::serve_always(std::string verb, Handler handler) {
+  const MutexLock lock(lock_);
+  verb_handlers_[std::move(verb)] = std::make_shared<const Handler>(std::move(handler));
+}
+
 std::optional<http::TlsFiles> HttpPeers::server_tls() const {
   if (!options_.tls) return std::nullopt;
   return http::TlsFiles{options_.tls->certificate, options_.tls->key, options_.tls->ca};
@@ -101,7 +106,8 @@ io::Task<http::Response> HttpPeers::run(Call call, http::Request* request) {
   std::shared_ptr<const Handler> handler;
   {
     const MutexLock lock(lock_);
-    handler = handler_;
+    const auto special = verb_handlers_.find(call.verb);
+    handler = special == verb_handlers_.end() ? handler_ : special->second;
   }
   Result<io::PeerResponse> result = make_error(ErrorCode::unavailable, "the node is not serving peer requests yet");
   if (handler != nullptr) {

@@ -17,23 +17,22 @@
 namespace hansa::server {
 namespace {
 
-constexpr io::Duration join_retry_delay = std::chrono::seconds(1);
 constexpr io::Duration refresh_interval = std::chrono::seconds(5);
 // An upper bound only. Each call sets its own timeout, which can be long, for example for the fsync of a blob of many
 // GiB.
 constexpr io::Duration peer_answer_limit = std::chrono::hours(1);
 
-// Makes one attempt. After a transient failure it sleeps, so that the caller can retry at once.
-io::Task<void> try_join(http::Client* client, pki::JoinUrl url, std::string request, Result<std::string>* out) {
-  *out = co_await peer::call_join(*client, url.address, url.fingerprint, std::move(request));
-  if (*out || out->error().code == ErrorCode::denied || out->error().code == ErrorCode::invalid) co_return;
-  auto slept = co_await io::sleep_for(join_retry_delay);
-  if (!slept) *out = std::move(slept).error();
-}
-
 io::Task<void> run_stale_data_check(managed_etcd::ManagedEtcd* supervisor, managed_etcd::LocalIdentity own,
                                     Result<void>* out) {
   *out = co_await supervisor->check_stale_data(std::move(own), node::ClusterOptions().prefix);
+}
+
+io::Task<void> try_address_check(AddressCheck check, Result<bool>* out) {
+  *out = co_await check.run();
+}
+
+io::Task<Result<void>> complete_address_check(AddressCheck check) {
+  co_return co_await check.run_to_end();
 }
 
 node::VoterSummary voter_status_of(const managed_etcd::ManagedEtcd& supervisor) {
@@ -44,6 +43,11 @@ node::VoterSummary voter_status_of(const managed_etcd::ManagedEtcd& supervisor) 
   word.degraded = supervisor.degraded();
   word.needed = supervisor.needed();
   return word;
+}
+
+// "0.0.0.0" includes IPv6, because a host name may have only an IPv6 address.
+std::string peer_listen_address(const config::Config& config) {
+  return config.cluster.listen == "0.0.0.0" ? "" : config.cluster.listen;
 }
 
 Error not_a_member(const std::string& root) {
@@ -90,70 +94,21 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
     return make_error(ErrorCode::invalid, Subject::config,
                       "cluster.hashKey is missing; with an external etcd, members use it to authenticate each other");
   }
-  HANSA_CHECK(parts->open_metadata(stop));
+  parts->prepare_metadata();
   parts->loaded_ = parts->certificate_fingerprints();
   HANSA_CHECK(parts->open_peers());
+  // A refused start must not have changed the certificate or the addresses of a running etcd.
+  HANSA_CHECK(parts->check_addresses(stop));
+  if (parts->etcd_) HANSA_CHECK(parts->start_etcd(stop));
   record_cluster_certificates(environment.certificates, config, parts->directory_ && parts->directory_->managed);
   return parts;
 }
 
 ClusterBootstrap::~ClusterBootstrap() = default;
 
-Result<void> ClusterBootstrap::join(const std::string& url, const std::function<bool()>& stop) {
-  HANSA_TRY(const auto target, pki::parse_join_url(url));
-  HANSA_TRY(const std::string key, pki::make_key());
-  pki::JoinRequest request;
-  request.token = target.token;
-  request.node = identity_.node;
-  HANSA_TRY(request.public_key, pki::public_key_of(key));
-  request.hosts = hosts_of(config_);
-  request.peer = config_.cluster.peer;
-  request.url = config_.cluster.url;
-  request.etcd_host = etcd_settings(config_, identity_.node).host;
-  request.etcd_peer_port = config_.cluster.managed.peer_port;
-  HANSA_TRY(const auto client, http::Client::make(env_.loops, {}));
-  bool logged = false;
-  while (true) {
-    Result<std::string> answer = make_error(ErrorCode::internal, "no answer");
-    io::asio::run_until_stopped(env_.loops.executor(0), try_join(client.get(), target, encode(request), &answer), stop);
-    if (answer) {
-      HANSA_TRY(const auto joined, pki::decode_join_response(*answer));
-      HANSA_CHECK(pki::save_join_response(env_.disk, config_.storage.root, joined, key));
-      env_.log.info("joined the cluster", {{"cluster", joined.directory.cluster}, {"node", identity_.node}});
-      directory_ = joined.directory;
-      return {};
-    }
-    if (answer.error().code == ErrorCode::cancelled) return std::move(answer).error();
-    const bool final = answer.error().code == ErrorCode::denied || answer.error().code == ErrorCode::invalid;
-    if (final) return std::move(answer).error().with_context("joining through " + target.address);
-    if (!std::exchange(logged, true)) {
-      env_.log.warn("failed to join the cluster; retrying",
-                    {{"address", target.address}, {"error", answer.error().message}});
-    }
-  }
-}
-
-// Service files keep the join URL of the first start, even after `hansa cluster recover` has created a new cluster. An
-// expired URL of another cluster is therefore not an error.
-Result<void> ClusterBootstrap::check_joined(const std::string& url) const {
-  HANSA_TRY(const auto target, pki::parse_join_url(url));
-  const std::string& root = config_.storage.root;
-  HANSA_TRY(const auto ca, pki::read_file(env_.disk, pki::cluster_paths(root).ca));
-  HANSA_TRY(const auto fingerprint, pki::ca_fingerprint(ca));
-  if (target.fingerprint == fingerprint) return {};
-  if (target.expiry <= env_.clock.wall()) {
-    env_.log.warn("ignoring an expired join URL of another cluster", {{"address", target.address}});
-    return {};
-  }
-  return make_error(ErrorCode::conflict, Subject::config,
-                    "the join URL belongs to a different cluster than this machine. To stay in the current cluster, "
-                    "start without the URL. To join the URL's cluster, move " +
-                        root + "/cluster and " + root + "/etcd away first");
-}
-
-Result<void> ClusterBootstrap::open_metadata(const std::function<bool()>& stop) {
+void ClusterBootstrap::prepare_metadata() {
   runtime_ = std::make_unique<meta::etcd::GrpcRuntime>();
-  if (config_.cluster.etcd) return {};
+  if (config_.cluster.etcd) return;
   managed_etcd::SupervisorOptions options;
   options.etcd = etcd_settings(config_, identity_.node);
   options.node = identity_.node;
@@ -165,7 +120,6 @@ Result<void> ClusterBootstrap::open_metadata(const std::function<bool()>& stop) 
   options.snapshot_directory = snapshot_directory(config_);
   const blob::disk::Headroom headroom(env_.disk, config_.storage.root, node::managed_etcd_headroom);
   options.check_space = [headroom](std::uint64_t bytes) { return headroom.check(bytes); };
-  HANSA_CHECK(renew_certificate_if_needed());
   etcd_ = std::make_unique<managed_etcd::ManagedEtcd>(
       managed_etcd::ManagedEtcd::Ports{.disk = env_.disk,
                                        .clock = env_.clock,
@@ -173,6 +127,36 @@ Result<void> ClusterBootstrap::open_metadata(const std::function<bool()>& stop) 
                                        .maintenance = runtime_->maintenance(),
                                        .channels = runtime_->channels()},
       std::move(options));
+}
+
+AddressCheck ClusterBootstrap::make_address_check() const {
+  const node::ClusterOptions cluster = options();
+  RosterQuery query{.node = identity_.node,
+                    .addresses = {.client = cluster.url, .peer = cluster.peer},
+                    .etcd = etcd_ ? std::optional(etcd_settings(config_, identity_.node)) : std::nullopt,
+                    .prefix = cluster.prefix,
+                    .endpoints = cluster.endpoints,
+                    .channels = runtime_->channels(),
+                    .maintenance = runtime_->maintenance()};
+  return AddressCheck({.disk = env_.disk, .clock = env_.clock, .loops = env_.loops, .log = env_.log, .peers = *peers_},
+                      std::move(query), peer_listen_address(config_));
+}
+
+// If etcd does not respond, it may need this node's voter. The check then runs later, through ClusterOptions::admit.
+Result<void> ClusterBootstrap::check_addresses(const std::function<bool()>& stop) {
+  Result<bool> checked = false;
+  io::asio::run_until_stopped(env_.loops.executor(0), try_address_check(make_address_check(), &checked), stop);
+  HANSA_TRY(addresses_checked_, std::move(checked));
+  return {};
+}
+
+Result<void> ClusterBootstrap::start_etcd(const std::function<bool()>& stop) {
+  HANSA_TRY(const bool renewed, renew_certificate_if_needed());
+  if (renewed) {
+    loaded_ = certificate_fingerprints();
+    HANSA_CHECK(peers_->reload_tls());
+    HANSA_CHECK(listener_->reload_tls());
+  }
   HANSA_TRY(const bool ask, etcd_->needs_stale_data_check());
   if (ask) {
     Result<void> asked = make_error(ErrorCode::internal, "the stale-data check did not run");
@@ -205,11 +189,11 @@ Result<void> ClusterBootstrap::open_peers() {
   }
   HANSA_TRY(peers_, peer::HttpPeers::make(env_.loops, env_.random, std::move(options),
                                           [this](const io::NodeId& id) { return peer_directory_.find(id); }));
+  serve_address_checks(*peers_);
   http::ServerOptions listen;
   const auto peer = config::parse_host_port(config_.cluster.peer);
   if (!peer) return make_error(ErrorCode::invalid, Subject::config, "cluster.node.peer is missing: host:port");
-  // "0.0.0.0" includes IPv6, because a host name may have only an IPv6 address.
-  listen.address = config_.cluster.listen == "0.0.0.0" ? "" : config_.cluster.listen;
+  listen.address = peer_listen_address(config_);
   listen.port = peer->port;
   listen.tls = peers_->server_tls();
   listen.traffic = &env_.traffic;
@@ -255,6 +239,8 @@ node::ClusterOptions ClusterBootstrap::options() const {
   out.route = config_.cluster.route;
   out.backfill_rate = config_.cluster.backfill_rate;
   out.backfill_concurrency = config_.cluster.backfill_concurrency;
+  out.stop_delay = config_.cluster.stop_delay;
+  if (!addresses_checked_) out.admit = [this] { return complete_address_check(make_address_check()); };
   return out;
 }
 

@@ -30,6 +30,7 @@
 #include "node/node.h"
 #include "peer/http_peers.h"
 #include "pki/cluster_directory.h"
+#include "server/address_check.h"
 #include "server/certificate_expiries.h"
 #include "server/cluster_settings.h"
 
@@ -53,7 +54,8 @@ Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::
 
 class ClusterBootstrap {
  public:
-  // Joins the cluster first if `join` is a join URL. Waits for the cluster to respond until `stop` returns true.
+  // Joins the cluster first if `join` is a join URL. Waits for the cluster to respond until `stop` returns true. Fails
+  // if the cluster refuses this node's addresses (address_check.h).
   static Result<std::unique_ptr<ClusterBootstrap>> open(ClusterEnvironment environment, const config::Config& config,
                                                         const std::string& join, const std::function<bool()>& stop);
   ~ClusterBootstrap();
@@ -79,7 +81,10 @@ class ClusterBootstrap {
   ClusterBootstrap(ClusterEnvironment environment, const config::Config& config);
   Result<void> join(const std::string& url, const std::function<bool()>& stop);
   Result<void> check_joined(const std::string& url) const;
-  Result<void> open_metadata(const std::function<bool()>& stop);
+  void prepare_metadata();
+  AddressCheck make_address_check() const;
+  Result<void> check_addresses(const std::function<bool()>& stop);
+  Result<void> start_etcd(const std::function<bool()>& stop);
   Result<void> open_peers();
   void end_tasks();
   io::Task<Result<std::string>> handle_join(std::string request, std::string client);
@@ -100,6 +105,7 @@ class ClusterBootstrap {
   node::Node* node_ = nullptr;               // Set by run().
   std::atomic<io::WallTime> last_snapshot_;  // The start of this process if there is no snapshot.
   std::string secret_;
+  bool addresses_checked_ = false;
   std::unique_ptr<meta::etcd::GrpcRuntime> runtime_;
   std::unique_ptr<managed_etcd::ManagedEtcd> etcd_;
   node::PeerDirectory peer_directory_;

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "catalog/plan/addresses.h"
 #include "catalog/plan/plan_parts.h"
 
 namespace hansa::catalog {
@@ -22,6 +23,20 @@ std::vector<TickEntry> thinned(const std::vector<TickEntry>& past, TickNumber no
 
 std::int64_t milliseconds(io::Duration duration) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
+}
+
+Result<void> claim_addresses(const Planning& planning, std::string_view id, const NodeAddresses& addresses,
+                             Draft& draft) {
+  if (addresses == NodeAddresses{}) return {};  // A single node has none.
+  HANSA_TRY(const auto nodes, planning.view.nodes());
+  for (const Member& other : nodes) {
+    HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(other.id)));
+    if (other.id != id && alive != 0) HANSA_CHECK(check_distinct(addresses, other.id, other.record.addresses));
+  }
+  const std::string guard(address_guard);
+  HANSA_TRY(const Revision mod, planning.view.mod_of(guard));
+  draft.same(guard, mod).put(guard, encode_operation_id(planning.operation));
+  return {};
 }
 
 }  // namespace
@@ -73,6 +88,7 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
   if (before && before->record.state == NodeState::draining) record.state = before->record.state;
   Draft draft(planning.operation);
   draft.same(keys::node(id), before ? before->mod : 0).put(keys::node(id), encode(record));
+  HANSA_CHECK(claim_addresses(planning, id, node.addresses, draft));
   AliveRecord first;
   first.operation = planning.operation;
   first.boot = node.boot;

@@ -44,15 +44,19 @@ Result<void> EtcdStore::start() {
 }
 
 io::Task<Result<void>> EtcdStore::ready() {
-  bool warned = false;
+  constexpr io::Duration log_interval = std::chrono::seconds(5);
+  std::optional<io::MonotonicTime> logged;
+  std::string endpoints;
+  for (const auto& settings : options_.endpoints) endpoints += (endpoints.empty() ? "" : ",") + settings.endpoint;
   while (true) {
     auto passed = co_await barrier();
     if (passed) co_return Result<void>{};
     const ErrorCode code = passed.error().code;
     const bool wait = code == ErrorCode::unavailable || code == ErrorCode::too_many || code == ErrorCode::timeout;
     if (!wait) co_return std::move(passed).error();
-    if (!std::exchange(warned, true)) {
-      log_.warn("waiting for the metadata store", {{"error", passed.error().message}});
+    if (!logged || clock_.monotonic() - *logged >= log_interval) {
+      log_.warn("waiting for the metadata store", {{"endpoint", endpoints}, {"error", passed.error().message}});
+      logged = clock_.monotonic();
     }
     HANSA_CO_CHECK(co_await io::sleep_for(options_.probe_interval));
   }
