@@ -21,6 +21,8 @@
 //                   `elsewhere` is the id of the member to try instead.
 //   upload.find     {user, repository, session} -> {term, open, received}
 //                   Reports what the peer has of the upload.
+//   upload.adopt    {session, client, algorithm, term, size, state} -> {}
+//                   The peer becomes the owner of an upload of a draining node (registry/upload/session_handover.h).
 //   view.copy       {} -> {revision} + a SQLite file
 //   view.part       {after, to, head, revision, sums} -> {head, revision, sums}
 //                   See node/view_exchange.h.

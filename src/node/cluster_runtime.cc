@@ -97,6 +97,10 @@ registry::ClusterDependencies ClusterRuntime::registry_parts() {
 
 void ClusterRuntime::serve(registry::RegistryService& registry) {
   registry_ = &registry;
+  drain_ = std::make_unique<DrainDriver>(
+      DrainDriver::Ports{
+          .catalog = parts_.catalog, .registry = registry, .clock = parts_.ports.clock, .log = parts_.ports.log},
+      parts_.identity.node, parts_.options.cluster->stop_delay);
   if (parts_.ports.peer_directory != nullptr) {
     parts_.ports.peer_directory->set([this](const io::NodeId& id) { return address_of(id); });
   }
@@ -125,6 +129,7 @@ void ClusterRuntime::run(io::TaskScope& scope) {
   watch_->run(scope);
   blob_counter_->run(scope);
   if (traffic_) traffic_->run(scope);
+  scope.spawn("drain", drain_->run());
   scope.spawn("expire relays", relays_->expire_loop());
   scope.spawn("compare views", exchange_->compare_loop());
 }
@@ -146,6 +151,7 @@ catalog::AliveRecord ClusterRuntime::load() {
     record.disk_total = space->total;
     record.disk_available = space->available;
   }
+  record.may_leave_at = drain_ ? drain_->may_leave_at() : 0;
   record.applied = parts_.store.health().applied;
   const auto repair = this->repair();
   record.missing = repair.pending + repair.exceptions;
@@ -262,7 +268,7 @@ io::Task<Result<std::string>> ClusterRuntime::drain(std::string id) {
   catalog::Planner plan = [id](const catalog::Planning& planning) { return plan_drain(planning, id); };
   HANSA_CO_CHECK(co_await parts_.catalog.submit(std::move(plan)));
   co_return "draining member " + id +
-      ": it accepts no new content, and leaves the cluster once the other members have all its blobs";
+      ": it reports not ready, and leaves the cluster once the other members have its blobs and uploads";
 }
 
 io::Task<Result<std::string>> ClusterRuntime::undrain(std::string id) {

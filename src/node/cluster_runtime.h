@@ -22,6 +22,7 @@
 #include "cluster/status/status.h"
 #include "jobs/task_leader.h"
 #include "maintenance/maintenance.h"
+#include "node/drain_driver.h"
 #include "node/identity.h"
 #include "node/node.h"
 #include "node/traffic_watch.h"
@@ -82,7 +83,8 @@ class ClusterRuntime {
   }
   std::uint64_t redirects() const { return redirect_selector_ ? redirect_selector_->redirects() : 0; }
   std::uint64_t view_differences() const { return exchange_ ? exchange_->differences() : 0; }
-  bool displaced() const { return driver_->displaced(); }
+  // Returns false if this node is draining or is no longer a member. Call it after serve().
+  bool wants_clients() const { return !driver_->displaced() && !drain_->draining(); }
   Result<cluster::StatusInput> collect_status();
   io::Task<Result<std::string>> operation(std::string verb, std::string member);
 
@@ -109,6 +111,7 @@ class ClusterRuntime {
   std::unique_ptr<cluster::RedirectSelector> redirect_selector_;
   std::unique_ptr<cluster::Replicator> replicator_;
   std::unique_ptr<ViewExchange> exchange_;
+  std::unique_ptr<DrainDriver> drain_;
   std::unique_ptr<TrafficWatch> traffic_;  // Null without Ports::traffic.
   registry::RegistryService* registry_ = nullptr;
   std::string boot_;

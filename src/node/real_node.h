@@ -38,7 +38,7 @@ class RealNode final : public Node {
   registry::Registry& registry() override { return *registry_; }
   std::string secret() const override { return options_.cluster ? options_.cluster->secret : identity_.secret; }
   Status status() override;
-  bool ready() const override { return ready_ && !(cluster_ && cluster_->displaced()); }
+  bool ready() const override { return ready_ && (!cluster_ || cluster_->wants_clients()); }
   io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
                                             std::uint64_t rate) override {
     return maintenance_->scrubber().scrub(std::move(progress), rate);

@@ -44,6 +44,18 @@ std::unique_ptr<SessionSearch> make_session_search(const OptionalCluster& cluste
                                   .log = log});
 }
 
+std::unique_ptr<SessionHandover> make_session_handover(const OptionalCluster& cluster, blob::BlobStore& blobs,
+                                                       UploadSessions& sessions, SessionSearch* search, Logger& log) {
+  if (!cluster) return nullptr;
+  return std::make_unique<SessionHandover>(SessionHandover::Dependencies{.peers = cluster->peers,
+                                                                         .members = cluster->members,
+                                                                         .relays = cluster->relays,
+                                                                         .blobs = blobs,
+                                                                         .sessions = sessions,
+                                                                         .search = *search,
+                                                                         .log = log});
+}
+
 // Owns the services and delegates to them. No method is a coroutine, so delegation allocates no frame.
 class RegistryFacade final : public RegistryService {
  public:
@@ -84,6 +96,7 @@ class RegistryFacade final : public RegistryService {
                    .log = log},
                   session_options(options, cluster)),
         search_(make_session_search(cluster, catalog, blobs, sessions_, log)),
+        handover_(make_session_handover(cluster, blobs, sessions_, search_.get(), log)),
         uploads_({.catalog = catalog,
                   .sessions = sessions_,
                   .opener = opener_,
@@ -95,7 +108,8 @@ class RegistryFacade final : public RegistryService {
                                                               .members = cluster->members,
                                                               .heartbeats = cluster->heartbeats,
                                                               .relays = cluster->relays,
-                                                              .search = *search_})
+                                                              .search = *search_,
+                                                              .handover = *handover_})
                         : std::nullopt) {}
 
   io::Task<Result<ManifestHead>> head_manifest(auth::Access who, oci::RepositoryName repository,
@@ -136,7 +150,7 @@ class RegistryFacade final : public RegistryService {
 
   io::Task<Result<UploadStatus>> begin_upload(auth::Access who, oci::RepositoryName repository,
                                               oci::Algorithm algorithm) override {
-    return uploads_.begin(std::move(who), std::move(repository), algorithm);
+    return router_.begin(std::move(who), std::move(repository), algorithm);
   }
   io::Task<Result<void>> push_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                    io::ByteSource& body) override {
@@ -173,6 +187,7 @@ class RegistryFacade final : public RegistryService {
 
   io::Task<Result<std::size_t>> expire_uploads() override { return sessions_.expire(); }
   io::Task<Result<void>> persist_uploads() override { return sessions_.persist(); }
+  io::Task<std::set<std::string>> hand_over_uploads() override { return handover_->move_all(); }
   std::size_t open_uploads() const override { return sessions_.open_count(); }
   UploadRefusals refused_uploads() const override { return sessions_.refusals(); }
   std::uint64_t stale_answers() const override { return reader_.stale_reads(); }
@@ -193,7 +208,8 @@ class RegistryFacade final : public RegistryService {
   BlobService blobs_;
   ListService lists_;
   UploadSessions sessions_;
-  std::unique_ptr<SessionSearch> search_;  // Null on a single node.
+  std::unique_ptr<SessionSearch> search_;      // Null on a single node.
+  std::unique_ptr<SessionHandover> handover_;  // Null on a single node.
   UploadService uploads_;
   UploadRouter router_;
 };

@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "base/log.h"
@@ -62,6 +63,8 @@ class RegistryService : public Registry {
   virtual io::Task<Result<std::size_t>> expire_uploads() = 0;
   // Makes the open sessions resumable after a restart. Call it at shutdown, when no request is in progress.
   virtual io::Task<Result<void>> persist_uploads() = 0;
+  // Moves the idle sessions to other members, and returns the ids of those that remain. Requires a cluster.
+  virtual io::Task<std::set<std::string>> hand_over_uploads() = 0;
   virtual std::size_t open_uploads() const = 0;
   virtual UploadRefusals refused_uploads() const = 0;
   // Returns how many reads have used the local view without a quorum since the process started (P6).

@@ -32,6 +32,7 @@ Result<Plan> plan_undrain(const Planning& planning, std::string_view id);
 // Completes a drain: sets the node to gone and deletes its watermark and liveness lease. Fails with
 // ErrorCode::conflict, giving the reason, unless all of the following are true:
 // - The node is no longer in the layout.
+// - The node is dead, or has consented through AliveRecord::may_leave_at.
 // - Every member of the layout is active and has a watermark at or after the layout's revision.
 // - Every exception of those watermarks is stored on a write quorum of members.
 Result<Plan> plan_leave(const Planning& planning, std::string_view id, const TaskLeadership& task);

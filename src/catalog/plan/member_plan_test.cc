@@ -147,6 +147,39 @@ TEST_F(Members, AChangedAddressIsTheSameMember) {
   EXPECT_EQ(fixture.now().node("n2").value()->record.addresses, moved.addresses);
 }
 
+TEST_F(Members, AddressOfALiveMemberIsRefused) {
+  NodeRecord first = record_of("n2");
+  first.addresses.client = "https://n2";
+  fixture.must(starting("n2", first));
+  NodeRecord copy = record_of("n3");
+  copy.addresses.client = "https://N2:443/";
+  EXPECT_EQ(fixture.refusal(starting("n3", copy)), ErrorCode::conflict);
+  copy.addresses = {"https://n3", first.addresses.peer};
+  EXPECT_EQ(fixture.refusal(starting("n3", copy)), ErrorCode::conflict);
+  end_lease("n2");
+  fixture.must(starting("n3", copy));
+  EXPECT_EQ(fixture.refusal(starting("n2", first)), ErrorCode::conflict) << "its replacement is running";
+}
+
+TEST_F(Members, LiveMemberLeavesOnlyWithItsConsentToThisDrain) {
+  drain_third();
+  EXPECT_TRUE(changes());
+  for (const char* id : {"n1", "n2"}) put_watermark(id);
+  const auto consent = [this](Revision at) {
+    AliveRecord alive;
+    alive.boot = "1";
+    alive.may_leave_at = at;
+    fixture.must([alive](const Planning& p) { return plan_alive(p, "n3", alive, 0); });
+  };
+  const Revision drain = fixture.now().node("n3").value()->mod;
+  for (const Revision earlier : {Revision{0}, drain - 1}) {
+    consent(earlier);
+    EXPECT_EQ(fixture.refusal(leaving("n3")), ErrorCode::conflict);
+  }
+  consent(drain);
+  fixture.must(leaving("n3"));
+}
+
 TEST_F(Members, DrainNeedsTwoOthersThatAreActive) {
   join("n2");
   EXPECT_EQ(fixture.refusal(draining("n2")), ErrorCode::referenced);

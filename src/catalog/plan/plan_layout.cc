@@ -156,6 +156,10 @@ Result<Plan> plan_leave(const Planning& planning, std::string_view id, const Tas
   if (node.record.state != NodeState::draining) return cannot_leave(id, "it is not draining");
   HANSA_TRY(const auto layout, require_layout(planning));
   if (contains(layout.record.members, id)) return cannot_leave(id, "it is still in the layout");
+  HANSA_TRY(const auto alive, planning.view.alive(id));
+  if (alive && alive->record.may_leave_at.value_or(node.mod) != node.mod) {
+    return cannot_leave(id, "it is still serving its clients");
+  }
   Draft draft(planning.operation);
   draft.same_create(task.key, task.create).same(std::string(keys::layout), layout.mod);
   MemberWatermarks watermarks;

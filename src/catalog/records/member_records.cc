@@ -130,6 +130,7 @@ std::string encode(const AliveRecord& record) {
   if (record.seconds_left) json["seconds_left"] = *record.seconds_left;
   json["sent"] = record.sent;
   json["received"] = record.received;
+  if (record.may_leave_at) json["may_leave_at"] = *record.may_leave_at;
   return text_of(json);
 }
 
@@ -149,6 +150,9 @@ Result<AliveRecord> decode_alive(std::string_view value) {
     }
     fields.take("sent", record.sent);
     fields.take("received", record.received);
+    if (const Json at = fields.take_json("may_leave_at"); at.is_number_unsigned()) {
+      record.may_leave_at = at.get<Revision>();
+    }
     return {};
   });
 }

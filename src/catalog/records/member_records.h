@@ -26,6 +26,9 @@ struct AliveRecord : RecordBase {
   std::optional<std::uint64_t> seconds_left;  // Estimated time until backfill completes, if known.
   std::uint64_t sent = 0;                     // Payload bytes sent to clients and peers during this run (io/traffic.h).
   std::uint64_t received = 0;                 // Payload bytes received from them.
+  // The revision of the node record for whose drain the node no longer serves clients that depend on it, or 0. A drain
+  // ends only when this matches. Older versions do not publish it, and their drain does not wait.
+  std::optional<Revision> may_leave_at;
 };
 
 // A watermark does not advance if it would need more exceptions than this.

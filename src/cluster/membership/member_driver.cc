@@ -16,7 +16,7 @@ std::uint64_t absolute_difference(std::uint64_t a, std::uint64_t b) {
 // Returns true if the load has changed enough to justify a commit, which every member has to apply.
 bool is_significant_change(const catalog::AliveRecord& before, const catalog::AliveRecord& now) {
   return before.requests != now.requests || before.uploads != now.uploads || before.disk_total != now.disk_total ||
-         before.missing != now.missing ||
+         before.missing != now.missing || before.may_leave_at != now.may_leave_at ||
          absolute_difference(before.disk_available, now.disk_available) >= significant_disk_change ||
          absolute_difference(before.sent, now.sent) + absolute_difference(before.received, now.received) >=
              significant_traffic;

@@ -6,6 +6,7 @@
 
 #include "cluster/json_fields.h"
 #include "io/scope.h"
+#include "registry/permissions.h"
 
 namespace hansa::registry {
 namespace {
@@ -18,6 +19,12 @@ Error no_claim_error() {
 Error unreachable_peers_error(const std::string& members) {
   return make_error(ErrorCode::unavailable, Subject::upload,
                     "a node that may have this upload is not responding; try again later (" + members + ")");
+}
+
+bool is_any_draining(const cluster::Membership& members) {
+  return std::ranges::any_of(members.members(), [](const cluster::MemberState& member) {
+    return member.record.state == catalog::NodeState::draining;
+  });
 }
 
 std::optional<SessionClaim> decode_claim(io::NodeId node, const std::string& text) {
@@ -133,6 +140,10 @@ io::Task<Result<io::NodeId>> SessionSearch::find(Query query) {
   while (true) {
     bool peer_restarting = false;
     auto found = co_await find_once(query, &peer_restarting);
+    // During a handover, the new owner may have answered before it had the session, and the old one afterwards.
+    if (!found && found.error().code == ErrorCode::not_found && is_any_draining(deps_.members)) {
+      found = co_await find_once(query, &peer_restarting);
+    }
     if (found || found.error().code != ErrorCode::unavailable) co_return found;
     if (!peer_restarting || deps_.boot_time() - began >= peer_restart_timeout) co_return found;
     HANSA_CO_CHECK(co_await io::sleep_for(cluster::heartbeat_interval));
@@ -185,8 +196,10 @@ io::Task<Result<void>> SessionSearch::take_over_exclusively(Query query, Session
   HANSA_CO_TRY(auto taken, std::move(kept));
   if (taken.staged) {
     const std::uint64_t received = taken.staged->size();
-    HANSA_CO_CHECK(deps_.sessions.adopt(query.id, query.user, std::move(taken.staged), choice.next_term,
-                                        choice.offset_unconfirmed));
+    const auto state =
+        choice.offset_unconfirmed ? UploadSession::State::offset_unconfirmed : UploadSession::State::receiving;
+    HANSA_CO_CHECK(
+        deps_.sessions.adopt(query.id, quota_key(query.user, {}), std::move(taken.staged), choice.next_term, state));
     deps_.log.info("took over an upload from an unresponsive node",
                    {{"peer", query.opened_by.value()}, {"bytes", received}});
     co_return Result<void>{};

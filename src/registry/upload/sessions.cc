@@ -132,7 +132,7 @@ io::Task<Result<UploadSessions::Handle>> UploadSessions::acquire(oci::Repository
 void UploadSessions::release(UploadSession& session) {
   const MutexLock guard(mutex_);
   session.usage_.acquired = false;
-  session.usage_.last_used = deps_.catalog.newest_tick();
+  if (!std::exchange(session.usage_.for_handover, false)) session.usage_.last_used = deps_.catalog.newest_tick();
   session.usage_.size_at_release = session.size();
   const auto entry = sessions_.find(session.id());
   if (entry != sessions_.end() && entry->second.get() == &session) {
@@ -219,19 +219,37 @@ std::optional<UploadSessions::Summary> UploadSessions::find(const std::string& i
   return Summary{.term = entry->second->term_, .received = entry->second->usage_.size_at_release};
 }
 
-Result<void> UploadSessions::adopt(std::string id, std::string_view user, std::shared_ptr<blob::StagedBlob> staged,
-                                   std::uint64_t term, bool offset_unconfirmed) {
+std::optional<UploadSessions::Handle> UploadSessions::try_acquire(const std::string& id) {
+  const MutexLock guard(mutex_);
+  const auto entry = sessions_.find(id);
+  if (entry == sessions_.end() || entry->second->usage_.acquired || !entry->second->is_staged()) return std::nullopt;
+  entry->second->usage_.acquired = true;
+  entry->second->usage_.for_handover = true;
+  return std::optional<Handle>(std::in_place, *this, entry->second);
+}
+
+std::vector<std::string> UploadSessions::unfinished() const {
+  std::vector<std::string> ids;
+  const MutexLock guard(mutex_);
+  for (const auto& [id, session] : sessions_) {
+    if (session->usage_.acquired || session->is_staged()) ids.push_back(id);
+  }
+  return ids;
+}
+
+Result<void> UploadSessions::adopt(std::string id, std::string client, std::shared_ptr<blob::StagedBlob> staged,
+                                   std::uint64_t term, UploadSession::State state) {
   const MutexLock guard(mutex_);
   if (sessions_.size() >= options_.max_open) return too_many_open(options_.max_open);
   auto& session = sessions_[id];
   if (session) return make_error(ErrorCode::conflict, Subject::upload, "this upload is already open on this node");
-  session = std::make_shared<UploadSession>(*this, deps_, std::move(id), quota_key(user, {}));
+  session = std::make_shared<UploadSession>(*this, deps_, std::move(id), std::move(client));
   session_quota_.add(session->client_);
   session->open(std::move(staged));
   session->usage_.size_at_release = session->size();
   set_charge(*session, session->size());
   session->term_ = term;
-  if (offset_unconfirmed) session->state_ = UploadSession::State::offset_unconfirmed;
+  session->state_ = state;
   session->usage_.last_used = deps_.catalog.newest_tick();
   return {};
 }

@@ -19,6 +19,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/mutex.h"
 #include "base/per_client_quota.h"
@@ -84,13 +85,19 @@ class UploadSessions {
   // repository or user, and with ErrorCode::too_many while another request is using it.
   io::Task<Result<Handle>> acquire(oci::RepositoryName repository, std::string user, std::string id);
 
+  // Acquires a session for a handover. Returns nullopt unless it has a staged file and no request is using it.
+  std::optional<Handle> try_acquire(const std::string& id);
+
+  // Returns the ids of the sessions that have a staged file or that a request is using.
+  std::vector<std::string> unfinished() const;
+
   // Returns a summary of an open or recently finished session, or nullopt if this process has none in memory.
   std::optional<Summary> find(const std::string& id) const;
 
   // Takes over another node's session, given the bytes that were relayed to this node. Fails with ErrorCode::too_many
-  // if the table is full, and with ErrorCode::conflict if the session is already open here.
-  Result<void> adopt(std::string id, std::string_view user, std::shared_ptr<blob::StagedBlob> staged,
-                     std::uint64_t term, bool offset_unconfirmed);
+  // if the table is full, and with ErrorCode::conflict if the session is already open here. `client` is a quota_key().
+  Result<void> adopt(std::string id, std::string client, std::shared_ptr<blob::StagedBlob> staged, std::uint64_t term,
+                     UploadSession::State state);
 
   // Completes the takeover of an acquired session that was reopened from the local disk.
   void start_term(UploadSession& session, std::uint64_t term, bool offset_unconfirmed);

@@ -51,6 +51,10 @@ class UploadReplica {
   bool healthy() const { return relay_ && relay_->good(); }
   // Returns true if the relay is healthy and the peer has acknowledged at least one byte.
   bool peer_has_data() const { return healthy() && relay_->has() > 0; }
+  // Returns the peer if the relay is healthy and the peer has acknowledged exactly `size` bytes.
+  std::optional<io::NodeId> peer_with(std::uint64_t size) const {
+    return healthy() && relay_->has() == size ? std::optional(relay_->to()) : std::nullopt;
+  }
   // Returns true if the peer has reported that another node took over the session.
   bool superseded() const { return relay_ && relay_->superseded(); }
 

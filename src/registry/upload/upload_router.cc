@@ -143,6 +143,13 @@ io::Task<ForwardResult> forward_request(io::PeerNetwork& peers, io::NodeId owner
 
 }  // namespace
 
+io::Task<Result<UploadStatus>> UploadRouter::begin(auth::Access who, oci::RepositoryName repository,
+                                                   oci::Algorithm algorithm) {
+  HANSA_CO_TRY(auto opened, co_await local_.begin(std::move(who), std::move(repository), algorithm));
+  if (cluster_) HANSA_CO_CHECK(co_await cluster_->handover.place_new(opened.session));
+  co_return opened;
+}
+
 io::Task<Result<UploadStatus>> UploadRouter::status(auth::Access who, oci::RepositoryName repository,
                                                     std::string session) {
   UploadRequest request{
@@ -183,6 +190,10 @@ io::Task<Result<void>> UploadRouter::cancel(auth::Access who, oci::RepositoryNam
 io::Task<Result<UploadStatus>> UploadRouter::route(auth::Access who, UploadRequest request, io::ByteSource* body) {
   HANSA_CO_CHECK(require(who, auth::Action::create, request.repository));
   request.user = who.identity().user;
+  std::shared_ptr<const void> pinned;
+  if (cluster_) {
+    HANSA_CO_TRY(pinned, co_await cluster_->handover.pin(request.session));
+  }
   if (cluster_ && !sessions_.find(request.session)) {
     if (auto opened_by = sessions_.ids().opened_by(request.repository, request.user, request.session)) {
       co_return co_await route_to_owner(std::move(request), body, io::NodeId(*std::move(opened_by)));
@@ -250,6 +261,7 @@ io::Task<Result<UploadStatus>> UploadRouter::route_to_owner(UploadRequest reques
 io::Task<Result<io::PeerResponse>> UploadRouter::on_forwarded(UploadVerb verb, io::PeerRequest peer_request) {
   HANSA_CO_TRY(auto request, decode_upload_request(verb, peer_request.arguments));
   if (!peer_request.body) peer_request.body = std::make_shared<io::MemorySource>(ConstBytes{});
+  HANSA_CO_TRY(const auto pinned, co_await cluster_->handover.pin(request.session));
   auto opened_by = sessions_.ids().opened_by(request.repository, request.user, request.session);
   if (opened_by && !sessions_.find(request.session)) {
     // A forwarded request is never forwarded again. This node only reports the owner to the sender.
@@ -271,6 +283,8 @@ void UploadRouter::serve(cluster::PeerDispatch& dispatch) {
   }
   dispatch.on("upload.find",
               [this](io::NodeId, io::PeerRequest request) { return cluster_->search.on_find(std::move(request)); });
+  dispatch.on("upload.adopt",
+              [this](io::NodeId, io::PeerRequest request) { return cluster_->handover.on_adopt(std::move(request)); });
   cluster_->relays.set_conflict_check([this](io::NodeId from, std::string id, std::uint64_t term) {
     return sessions_.yield_to(std::move(from), std::move(id), term);
   });

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "cluster/peer_dispatch.h"
+#include "registry/upload/session_handover.h"
 #include "registry/upload/upload_service.h"
 
 namespace hansa::registry {
@@ -22,12 +23,15 @@ class UploadRouter {
     const cluster::HeartbeatMonitor& heartbeats;
     cluster::Relays& relays;
     SessionSearch& search;
+    SessionHandover& handover;
   };
   // Without `cluster`, all requests go to `local`.
   UploadRouter(UploadService& local, UploadSessions& sessions, std::optional<Cluster> cluster)
       : local_(local), sessions_(sessions), cluster_(cluster) {}
 
-  // These methods implement Registry::upload_status(), append_upload(), finish_upload() and cancel_upload().
+  // These methods implement Registry::begin_upload(), upload_status(), append_upload(), finish_upload() and
+  // cancel_upload().
+  io::Task<Result<UploadStatus>> begin(auth::Access who, oci::RepositoryName repository, oci::Algorithm algorithm);
   io::Task<Result<UploadStatus>> status(auth::Access who, oci::RepositoryName repository, std::string session);
   io::Task<Result<UploadStatus>> append(auth::Access who, oci::RepositoryName repository, std::string session,
                                         std::optional<ChunkRange> range, io::ByteSource& body);

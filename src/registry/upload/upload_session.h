@@ -69,11 +69,15 @@ class UploadSession {
       : table_(table), deps_(deps), id_(std::move(id)), client_(std::move(client)), replica_(deps.relays) {}
 
   const std::string& id() const { return id_; }
+  const std::string& client() const { return client_; }
   State state() const { return state_; }
   // Returns true if the session has a staged file, which is the case in all states but closed, stored and finished.
   bool is_staged() const { return staged_ != nullptr; }
   // Returns false if the staged file cannot be used for another attempt. Requires is_staged().
   bool staged_file_usable() const { return staged_->usable(); }
+  // Return the digest algorithm and the description of this upload for a relay. Both require is_staged().
+  oci::Algorithm algorithm() const { return staged_->algorithm(); }
+  cluster::RelayedUpload relayed_upload(bool resumable) const;
   // Returns the number of bytes received.
   std::uint64_t size() const { return staged_ ? staged_->size() : stored_size_; }
   // Returns the number of bytes received before the current request.
@@ -110,13 +114,13 @@ class UploadSession {
   // The table's bookkeeping, which it modifies under its mutex.
   struct Usage {
     bool acquired = false;
+    bool for_handover = false;  // The session is not acquired for a request, so its idle time continues.
     blob::TickNumber last_used = 0;
     std::uint64_t size_at_release = 0;
     std::uint64_t charged_bytes = 0;  // The bytes that count against the quotas.
   };
 
   bool clustered() const { return deps_.relays != nullptr; }
-  cluster::RelayedUpload relayed_upload(bool resumable) const;
   void open(std::shared_ptr<blob::StagedBlob> staged);
   void close();
   // Replaces the staged file by an empty one.

@@ -1,0 +1,67 @@
+// SessionHandover moves the upload sessions of a draining node to other members, so that their clients can continue
+// after the node has left. See docs/design/replication.md.
+//
+// The owner brings the session's relayed replica up to date and calls upload.adopt on the peer that has it. The peer
+// opens the session in the next term, and the owner then discards its own copy. A session moves only between two
+// requests, and a request that arrives meanwhile waits. Unlike after a takeover (session_search.h), the client's offset
+// is therefore still valid.
+//
+// Thread safety: methods may be called concurrently, but only one task may call move_all(). The dependencies must
+// outlive this object.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "base/mutex.h"
+#include "registry/upload/session_search.h"
+
+namespace hansa::registry {
+
+class SessionHandover {
+ public:
+  struct Dependencies {
+    io::PeerNetwork& peers;
+    const cluster::Membership& members;
+    cluster::Relays& relays;
+    blob::BlobStore& blobs;
+    UploadSessions& sessions;
+    SessionSearch& search;
+    Logger& log;
+  };
+  explicit SessionHandover(Dependencies deps) : deps_(deps) {}
+
+  // Waits until the session is not moving, and prevents it from moving for as long as the result exists.
+  io::Task<Result<std::shared_ptr<const void>>> pin(std::string id);
+
+  // Moves a session that was just opened if this node is draining or has left. After a failure the session stays here.
+  io::Task<Result<void>> place_new(std::string id);
+
+  // Moves every session that no request is using, and returns the ids of the sessions that remain.
+  io::Task<std::set<std::string>> move_all();
+
+  // Handles the peer verb upload.adopt.
+  io::Task<Result<io::PeerResponse>> on_adopt(io::PeerRequest request);
+
+ private:
+  enum class Outcome { moved, busy, failed };
+  // Each attempt may send all bytes of the upload, so move_all() tries a session less often after each failure.
+  struct Backoff {
+    std::size_t failures = 0;
+    std::size_t skip = 0;  // The calls of move_all() until the next attempt.
+  };
+
+  bool is_active() const;
+  io::Task<Outcome> try_move(std::string id);
+  io::Task<Result<void>> transfer(UploadSession& session);
+
+  const Dependencies deps_;
+  std::map<std::string, Backoff> backoffs_;  // By session id. Only move_all() uses it.
+  Mutex mutex_;
+  std::map<std::string, std::size_t> pins_ HANSA_GUARDED_BY(mutex_);  // The number of requests, by session id.
+  std::set<std::string> moving_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::registry
