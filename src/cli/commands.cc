@@ -191,7 +191,7 @@ int print_scrub(std::uint64_t checked, std::uint64_t bytes, const ScrubFindings&
               static_cast<unsigned long long>(bytes), found.corrupt);
   if (found.corrupt > 0) {
     std::printf(
-        "corrupt blobs were moved to the \"quarantine\" directory and are not served; push them again to repair "
+        "the corrupt blobs were moved to the \"quarantine\" directory and are not served; push them again to repair "
         "them\n");
   }
   if (found.unreadable > 0) {

@@ -82,7 +82,7 @@ class Pull:
         """Returns a description of the failure, or None if the response was complete and correct."""
         if self.failure:
             return self.failure
-        if self.length is None or self.got != self.length:
+        if self.length is None or self.received != self.length:
             return f'received {self.received} of {self.length} bytes'
         if self.hash and 'sha256:' + self.hash.hexdigest() != self.digest:
             return 'wrong bytes'

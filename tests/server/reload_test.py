@@ -159,7 +159,7 @@ class Reload(ht.TestCase):
         server.config['http']['port'] = str(ht.free_port())
         server.config_file.write_text(json.dumps(server.config))
         server.process.send_signal(signal.SIGHUP)
-        self.until(lambda: 'need a restart' in server.log())
+        self.until(lambda: 'take effect only after a restart' in server.log())
         self.assertEqual(server.request('GET', '/v2/').status, 200)
 
     def test_sighup_reopens_the_log_and_the_level_can_change(self):
