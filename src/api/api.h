@@ -29,6 +29,7 @@ struct Options {
   std::string metrics_path = "/metrics";
   // This server's URL for clients (see api/external_url.h). May be empty.
   std::string external_url = {};
+  std::string node = {};  // The member id that /readyz reports. Empty on a single node.
 };
 
 // The referenced objects must outlive the handler and all requests. Callbacks may run on any executor's thread.

@@ -27,7 +27,11 @@ io::Task<Result<http::Response>> live(Call& call) {
 }
 
 io::Task<Result<http::Response>> ready(Call& call) {
-  co_return health(call.services.ready, "ready yet");
+  HANSA_CO_TRY(http::Response response, health(call.services.ready, "ready yet"));
+  if (!call.services.options.node.empty()) response.headers.add(std::string(node_header), call.services.options.node);
+  // HAProxy lets running requests finish only if a health check fails with 404 (`http-check disable-on-404`).
+  if (response.status == 503 && call.request.query.get("unready") == "404") response.status = 404;
+  co_return response;
 }
 
 io::Task<Result<http::Response>> started(Call& call) {

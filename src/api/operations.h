@@ -3,11 +3,15 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "api/route.h"
 
 namespace hansa::api {
+
+// The header of /readyz that names the member, so that its peers can verify its client URL.
+inline constexpr std::string_view node_header = "Hansa-Node";
 
 // Returns these routes. An empty `metrics_path` omits the metrics.
 std::vector<Route> operation_routes(const std::string& metrics_path);

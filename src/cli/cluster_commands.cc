@@ -154,6 +154,9 @@ void print_status(const nlohmann::json& status) {
     std::printf("drift: %s differs between members: %s\n", text(rule, "rule").c_str(),
                 drift_groups(status, rule).c_str());
   }
+  for (const auto& line : status.value("balancing", std::vector<std::string>{})) {
+    std::printf("balancing: %s\n", line.c_str());
+  }
 }
 
 int show_status(const ClusterArguments& arguments, const config::Config& config) {

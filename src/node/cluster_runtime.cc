@@ -56,8 +56,10 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, io::TaskScope& scope) 
                                                                      .clock = parts_.ports.clock,
                                                                      .random = parts_.ports.random,
                                                                      .log = parts_.ports.log});
-  redirect_selector_ = std::make_unique<cluster::RedirectSelector>(*members_, *heartbeats_, parts_.ports.clock,
-                                                                   parts_.options.cluster->route);
+  client_urls_ = std::make_unique<cluster::ClientUrlMonitor>(cluster::ClientUrlMonitor::Ports{
+      .members = *members_, .heartbeats = *heartbeats_, .clock = parts_.ports.clock, .log = parts_.ports.log});
+  redirect_selector_ = std::make_unique<cluster::RedirectSelector>(*members_, *heartbeats_, *client_urls_,
+                                                                   parts_.ports.clock, parts_.options.cluster->route);
   exchange_ = std::make_unique<ViewExchange>(parts_.ports.disk, parts_.ports.random, parts_.ports.log,
                                              *parts_.ports.peers, *members_, parts_.store, parts_.options.root);
   cluster::Replicator::Ports ports{.store = parts_.store,
@@ -128,6 +130,9 @@ void ClusterRuntime::run(io::TaskScope& scope) {
   heartbeats_->run(scope);
   watch_->run(scope);
   blob_counter_->run(scope);
+  if (parts_.ports.url_prober != nullptr && parts_.options.cluster->route == cluster::Route::redirect) {
+    client_urls_->run(scope, *parts_.ports.url_prober);
+  }
   if (traffic_) traffic_->run(scope);
   scope.spawn("drain", drain_->run());
   scope.spawn("expire relays", relays_->expire_loop());
@@ -213,6 +218,7 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   if (!health.alarm.empty()) input.also_degraded.push_back("the metadata store has an active alarm: " + health.alarm);
   if (health.out_of_space)
     input.also_degraded.emplace_back("the metadata store is nearly full, so pushes are rejected");
+  add_routing_status(input);
   const auto replication = replicator_->progress();
   const nlohmann::json metadata = {{"reachable", health.reachable},
                                    {"version", health.version},
@@ -233,6 +239,15 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
     member.state.load.received = parts_.ports.traffic->received();
   }
   return input;
+}
+
+void ClusterRuntime::add_routing_status(cluster::StatusInput& input) const {
+  for (const auto& problem : client_urls_->problems()) {
+    input.also_degraded.push_back("member " + problem.id.value() + " " + problem.description);
+  }
+  std::vector<std::string> urls;
+  for (const auto& member : input.members) urls.push_back(member.state.record.addresses.client);
+  input.balancing = cluster::balancing_limits(parts_.options.cluster->route, urls);
 }
 
 Result<cluster::MemberNames> ClusterRuntime::member_names() {

@@ -94,6 +94,7 @@ class ClusterRuntime {
   std::optional<std::string> address_of(const io::NodeId& id) const;
   std::vector<cluster::TrafficHistory::Sample> others() const;
   Result<cluster::MemberNames> member_names();
+  void add_routing_status(cluster::StatusInput& input) const;
   io::Task<Result<std::string>> may_stop(std::string id);
   io::Task<Result<std::string>> drain(std::string id);
   io::Task<Result<std::string>> undrain(std::string id);
@@ -108,6 +109,7 @@ class ClusterRuntime {
   std::unique_ptr<cluster::MemberWatch> watch_;
   std::unique_ptr<cluster::BlobCounter> blob_counter_;
   std::unique_ptr<cluster::Relays> relays_;
+  std::unique_ptr<cluster::ClientUrlMonitor> client_urls_;
   std::unique_ptr<cluster::RedirectSelector> redirect_selector_;
   std::unique_ptr<cluster::Replicator> replicator_;
   std::unique_ptr<ViewExchange> exchange_;

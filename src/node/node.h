@@ -22,6 +22,7 @@
 #include "catalog/catalog.h"
 #include "cluster/replication/replicator.h"
 #include "cluster/routing/route.h"
+#include "cluster/routing/url_prober.h"
 #include "cluster/status/health.h"
 #include "io/clock.h"
 #include "io/disk.h"
@@ -76,6 +77,7 @@ struct Ports {
   io::PeerNetwork* peers = nullptr;
   PeerDirectory* peer_directory = nullptr;  // Null if the network resolves node ids by itself.
   meta::etcd::ChannelFactory channels = nullptr;
+  cluster::UrlProber* url_prober = nullptr;  // If null, no client is redirected.
 };
 
 // The state of the voters of a managed etcd, as its supervisor reports it for `status` and `may-stop`.

@@ -64,21 +64,16 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
   co_return make_blob_head(digest, *state, stale);
 }
 
-Result<std::optional<BlobRedirect>> BlobService::choose_redirect(catalog::Snapshot& snapshot,
-                                                                 const oci::RepositoryName& repository,
-                                                                 const oci::Digest& digest, std::uint64_t size,
-                                                                 const BlobPull& pull) {
+Result<std::optional<BlobService::Candidate>> BlobService::choose_peer(catalog::Snapshot& snapshot,
+                                                                       const oci::Digest& digest, std::uint64_t size,
+                                                                       const BlobPull& pull) {
   // A client with a ticket has already been redirected once.
-  if (!clustered() || !pull.may_redirect || !pull.ticket.empty()) return std::optional<BlobRedirect>();
+  if (!clustered() || !pull.may_redirect || !pull.ticket.empty()) return std::optional<Candidate>();
   const std::uint64_t bytes = std::min(pull.length, size - std::min(size, pull.offset));
-  HANSA_TRY(
-      auto url,
-      deps_.redirects->elsewhere(
-          snapshot,
-          {.digest = digest, .offset = pull.offset, .bytes = bytes, .secure = pull.secure, .client = pull.client}));
-  if (!url) return std::optional<BlobRedirect>();
-  return std::optional(BlobRedirect{.url = *std::move(url),
-                                    .ticket = make_ticket(secret_, repository, digest, deps_.catalog.wall_time())});
+  const cluster::ClientTraits traits{.secure = pull.secure,
+                                     .follows_private = cluster::follows_private_redirects(pull.user_agent)};
+  return deps_.redirects->choose(
+      snapshot, {.digest = digest, .offset = pull.offset, .bytes = bytes, .traits = traits, .client = pull.client});
 }
 
 io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
@@ -89,7 +84,7 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     HANSA_CO_CHECK(check_ticket(secret_, pull.ticket, repository, digest, deps_.catalog.wall_time()));
   }
   std::shared_ptr<const catalog::BlobState> state;
-  std::optional<BlobRedirect> redirect;
+  std::optional<Candidate> peer;
   bool stale = false;
   if (!clustered()) {
     HANSA_CO_TRY(const auto barrier, co_await deps_.catalog.barrier());
@@ -103,11 +98,18 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     stale = view.outage.has_value();
     // Without a quorum a redirect is useless, because the peer cannot pass a barrier either.
     if (!stale) {
-      HANSA_CO_TRY(redirect, choose_redirect(view.snapshot, repository, digest, state->size, pull));
+      HANSA_CO_TRY(peer, choose_peer(view.snapshot, digest, state->size, pull));
     }
     if (!clustered()) lookups_.put({}, view.snapshot.revision(), repository, digest, state);
   }
-  if (redirect) co_return BlobContent{make_blob_head(digest, *state, false), nullptr, redirect};
+  // The snapshot has been released, because the probe waits for the network.
+  std::optional<std::string> url;
+  if (peer) url = co_await deps_.redirects->confirm(*std::move(peer));
+  if (url) {
+    BlobRedirect redirect{.url = *std::move(url),
+                          .ticket = make_ticket(secret_, repository, digest, deps_.catalog.wall_time())};
+    co_return BlobContent{make_blob_head(digest, *state, false), nullptr, std::move(redirect)};
+  }
   auto opened = co_await deps_.opener.open_verified(digest, state->size, pull.offset, pull.length);
   if (!opened && opened.error().code == ErrorCode::not_found) {
     deps_.log.error("failed to serve a blob: its file is missing",

@@ -41,10 +41,10 @@ class BlobService {
 
  private:
   bool clustered() const { return deps_.redirects != nullptr; }
+  using Candidate = cluster::RedirectSelector::Candidate;
   // Returns the peer to which the client should be redirected, or nullopt if this node should send the blob.
-  Result<std::optional<BlobRedirect>> choose_redirect(catalog::Snapshot& snapshot,
-                                                      const oci::RepositoryName& repository, const oci::Digest& digest,
-                                                      std::uint64_t size, const BlobPull& pull);
+  Result<std::optional<Candidate>> choose_peer(catalog::Snapshot& snapshot, const oci::Digest& digest,
+                                               std::uint64_t size, const BlobPull& pull);
 
   const Dependencies deps_;
   const std::string secret_;

@@ -65,9 +65,10 @@ struct BlobPull {
   std::uint64_t offset = 0;                                          // The first byte to return.
   std::uint64_t length = std::numeric_limits<std::uint64_t>::max();  // The default reads to the end.
   bool may_redirect = false;                                         // The client may be redirected to another node.
-  bool secure = false;  // The request used TLS, so it must not be redirected to a node without TLS.
-  std::string client;   // The client's address, used to recognise a retry. May be empty.
-  std::string ticket;   // Replaces the credentials if another node redirected the client here (ticket.h).
+  bool secure = false;          // The request used TLS, so it must not be redirected to a node without TLS.
+  std::string client;           // The client's address, used to recognise a retry. May be empty.
+  std::string ticket;           // Replaces the credentials if another node redirected the client here (ticket.h).
+  std::string user_agent = {};  // Some clients refuse a redirect to a private IP address.
 };
 
 // Directs the client to another node for the blob's data.

@@ -270,7 +270,8 @@ void Application::serve_api() {
                          .started = [this] { return ready_.load(); },
                          .options = {.allow_origin = config_.http.allow_origin,
                                      .metrics_path = config_.metrics_path,
-                                     .external_url = config_.http.external_url},
+                                     .external_url = config_.http.external_url,
+                                     .node = cluster_ ? cluster_->node_id() : std::string()},
                          .cluster = [this] { return node_->cluster_status(); },
                          .audit = audit_.get()};
   hydrate_blobs_ = config_.storage.hydrate_blobs;

@@ -100,6 +100,7 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
   // A refused start must not have changed the certificate or the addresses of a running etcd.
   HANSA_CHECK(parts->check_addresses(stop));
   if (parts->etcd_) HANSA_CHECK(parts->start_etcd(stop));
+  HANSA_TRY(parts->url_prober_, HttpUrlProber::make(environment.loops));
   record_cluster_certificates(environment.certificates, config, parts->directory_ && parts->directory_->managed);
   return parts;
 }
@@ -246,6 +247,7 @@ node::ClusterOptions ClusterBootstrap::options() const {
 
 void ClusterBootstrap::provide_ports(node::Ports& ports) {
   ports.peers = peers_.get();
+  ports.url_prober = url_prober_.get();
   ports.peer_directory = &peer_directory_;
   ports.channels = runtime_->channels();
   if (!etcd_) return;
@@ -288,6 +290,7 @@ void ClusterBootstrap::stop_listening() {
 void ClusterBootstrap::close_peers() {
   listener_.reset();
   peers_.reset();
+  url_prober_.reset();
 }
 
 void ClusterBootstrap::stop() {

@@ -33,6 +33,7 @@
 #include "server/address_check.h"
 #include "server/certificate_expiries.h"
 #include "server/cluster_settings.h"
+#include "server/http_url_prober.h"
 
 namespace hansa::server {
 
@@ -61,6 +62,7 @@ class ClusterBootstrap {
   ~ClusterBootstrap();
 
   node::ClusterOptions options() const;
+  const std::string& node_id() const { return identity_.node; }
   // Fills in the cluster-related members of `ports`.
   void provide_ports(node::Ports& ports);
   // Starts the background tasks, once the node has started.
@@ -110,6 +112,7 @@ class ClusterBootstrap {
   std::unique_ptr<managed_etcd::ManagedEtcd> etcd_;
   node::PeerDirectory peer_directory_;
   std::unique_ptr<peer::HttpPeers> peers_;
+  std::unique_ptr<HttpUrlProber> url_prober_;
   std::unique_ptr<http::Server> listener_;
   std::unique_ptr<io::TaskScope> scope_;
 };

@@ -1,38 +1,13 @@
 """Tests that clients configured by `hansa mirrors` fail over when their first member is down."""
 import contextlib
 import shutil
-import subprocess
 import tomllib
 
 import cluster_testing as ct
 import hansa_testing as ht
+from real_clients import containerd
 
 NAME = 'registry.example'
-CONTAINERD_SECONDS = 30  # startup timeout
-
-
-@contextlib.contextmanager
-def containerd(directory):
-    """Runs containerd with its state in `directory` and yields its address. Fetching needs no container runtime."""
-    address = directory / 'containerd.sock'
-    config = directory / 'containerd.toml'
-    config.write_text(f'''version = 2
-root = "{directory}/root"
-state = "{directory}/state"
-disabled_plugins = ["io.containerd.grpc.v1.cri"]
-[grpc]
-address = "{address}"
-[ttrpc]
-address = "{directory}/ttrpc.sock"
-''')
-    with (directory / 'containerd.log').open('wb') as log:
-        process = subprocess.Popen(['containerd', '--config', config], stdout=log, stderr=log)
-        try:
-            ht.run('ctr', '--address', address, '--connect-timeout', f'{CONTAINERD_SECONDS}s', 'version')
-            yield address
-        finally:
-            process.terminate()
-            process.wait()
 
 
 class Mirrors(ct.SharedCluster):

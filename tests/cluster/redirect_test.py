@@ -1,6 +1,7 @@
 """Tests blob redirects: a client of one node gets layers from all nodes, authorized by tickets instead of credentials.
 """
 import base64
+import contextlib
 import gzip
 import hashlib
 import hmac
@@ -101,21 +102,19 @@ class Redirects(ct.TestCase):
         # For a few seconds, the first node's load includes what it sent while it had the only replica.
         cluster.wait(spread, 60, 'each node sends at least 7 of 30 layers')
         self.clients(cluster, blobs)
-        # Redirects to a dead node must stop when its last heartbeat expires.
-        cluster.kill(3)
-        dead = f'http://localhost:{cluster.nodes[2].ports["http"]}'
+        # No request that arrives after a fault is redirected to the failed node, not even the first.
+        third = f'http://localhost:{cluster.nodes[2].ports["http"]}'
 
-        def avoids_dead_node():
-            for blob in blobs * 4:
-                response = entry.expect((200, 307), 'GET', f'/v2/team/app/blobs/{ht.sha256(blob)}')
-                name, _, path = response.headers.get('Location', '').partition('/v2/')
-                if name == dead:
-                    return False
-                if name:
-                    response = by_name[name].expect(200, 'GET', '/v2/' + path)
-                self.assertEqual(response.body, blob)
-            return True
-        cluster.wait(avoids_dead_node, 5, 'no client is redirected to the dead node')
+        def targets():
+            paths = [f'/v2/team/app/blobs/{ht.sha256(blob)}' for blob in blobs * 2]
+            responses = [entry.expect((200, 307), 'GET', path) for path in paths]
+            return {response.headers.get('Location', '').partition('/v2/')[0] for response in responses}
+        cluster.wait(lambda: third in targets(), 60, 'clients are redirected to node 3')
+        with cluster.paused(cluster.nodes[2].pid):
+            self.assertNotIn(third, targets())
+        cluster.wait(lambda: third in targets(), 60, 'clients are redirected to node 3 again')
+        cluster.kill(3)
+        self.assertNotIn(third, targets())
 
     def clients(self, cluster, blobs):
         """Verifies that each installed client pulls the image through one address and follows redirects."""
@@ -203,14 +202,15 @@ class Recorder(threading.Thread):
 
     def forward(self, client):
         """Forwards one request, adding `Connection: close` so that the node ends the connection."""
-        with client, socket.create_connection(('127.0.0.1', self.target)) as node:
+        with client, contextlib.suppress(ConnectionError), socket.create_connection(('127.0.0.1', self.target)) as node:
             head = b''
             while b'\r\n\r\n' not in head:
                 got = client.recv(65536)
                 if not got:
                     return
                 head += got
-            self.heads.append(head.decode(errors='replace'))
+            if not head.startswith(b'HEAD /readyz '):  # a member's probe
+                self.heads.append(head.decode(errors='replace'))
             node.sendall(head.replace(b'\r\n\r\n', b'\r\nConnection: close\r\n\r\n', 1))
             while got := node.recv(65536):
                 client.sendall(got)

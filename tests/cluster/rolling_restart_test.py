@@ -4,6 +4,7 @@ The clients are the OCI conformance program and threads that push, pull and uplo
 
 HANSA_RESTARTS: minimum number of node restarts per test (default 3; 12 with HANSA_FULL).
 """
+import contextlib
 import http.client
 import os
 import random
@@ -19,7 +20,7 @@ import hansa_testing as ht
 
 RESTARTS = int(os.environ.get('HANSA_RESTARTS') or (12 if ht.FULL else 3))
 EVERY = 5.0  # seconds from one restart to the next
-STOP_DELAY = {'cluster': {'stopDelay': '1s'}}  # five health checks of the load balancer
+STOP_DELAY = {'cluster': {'stopDelay': '2s'}}  # two health checks of the load balancer
 
 
 class Restarts(threading.Thread):
@@ -67,6 +68,42 @@ class RollingRestart(ct.SharedCluster):
         self.assertTrue(node.wait_end(pid, 30))
         self.cluster.start(3)
         self.assertGreater(seen.count((503, 200)), 10, f'statuses of (/readyz, /v2/) after SIGTERM: {set(seen)}')
+
+    def begin_upload(self, balancer, data):
+        """Sends the first half of a monolithic upload, and returns the connection once node 3 is receiving it."""
+        connection = http.client.HTTPConnection('127.0.0.1', balancer.port, timeout=40)
+        self.addCleanup(connection.close)
+        connection.putrequest('POST', f'/v2/rolling/slow/blobs/uploads/?digest={ht.sha256(data)}')
+        connection.putheader('Content-Length', len(data))
+        connection.endheaders(data[:len(data) // 2])
+        staging = self.cluster.nodes[2].data / 'staging'
+        self.cluster.wait(lambda: any(file.is_file() for file in staging.rglob('*')), 30, 'the upload reaches node 3')
+        return connection
+
+    def test_balancer_lets_an_upload_to_a_stopping_node_finish(self):
+        node, data = self.cluster.nodes[2], random.Random(1).randbytes(4_000_000)
+        pid = node.pid
+        with ct.Balancer(self.directory, [node.url], health_checks=True) as balancer:
+            connection = self.begin_upload(balancer, data)
+            ct.tool.send(pid, 15)
+            try:
+                self.cluster.wait(lambda: ct.tool.get(f'http://127.0.0.1:{balancer.port}/v2/')[0] == 503, 30,
+                                  'the balancer sends no more requests to node 3')
+                connection.send(data[len(data) // 2:])
+                self.assertEqual(connection.getresponse().status, 201)
+            finally:
+                connection.close()
+                self.assertTrue(node.wait_end(pid, 60))
+                self.cluster.start(3)
+
+    @pytest.mark.nightly  # waits for two health checks to time out
+    def test_balancer_ends_an_upload_to_a_frozen_node_before_its_timeout(self):
+        node, data = self.cluster.nodes[2], random.Random(2).randbytes(4_000_000)
+        with ct.Balancer(self.directory, [node.url], health_checks=True) as balancer:
+            connection = self.begin_upload(balancer, data)
+            with self.cluster.paused(node.pid), contextlib.suppress(ConnectionError):
+                self.assertGreaterEqual(connection.getresponse().status, 500)
+        self.cluster.wait_ready()
 
     def run_profile(self, profile):
         conformance.require_program()

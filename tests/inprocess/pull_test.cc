@@ -24,10 +24,11 @@ class ClusterPull : public ::testing::Test {
       EXPECT_EQ(fixture[id].pull_blob("team/app", digest(layer)), layer);
       fixture.publish_watermark(id);
     }
+    fixture["n1"].start_probes();
     propagate();
   }
-  // Runs until the views and heartbeats have propagated.
-  void propagate() { fixture.shared.world.run_for(cluster::heartbeat_interval * 3); }
+  // Runs until the views, heartbeats and probes have propagated.
+  void propagate() { fixture.shared.world.run_for(cluster::probe_interval + cluster::heartbeat_interval * 3); }
   // Pulls `times` times through n1 and counts the redirects by URL. The empty URL stands for n1 itself.
   std::map<std::string, int> pulls(int times, BlobPull pull = redirectable()) {
     std::map<std::string, int> out;
@@ -103,8 +104,53 @@ TEST_F(ClusterPull, NoRedirectToNodeThatIsShuttingDown) {
 TEST_F(ClusterPull, NoRedirectToNodeThatJustStopped) {
   EXPECT_TRUE(pulls(30).contains("http://n3.example:5000"));
   fixture.stop("n3", false);  // Its liveness lease remains.
-  fixture.shared.world.run_for(cluster::heartbeat_interval + std::chrono::milliseconds(20));
   EXPECT_FALSE(pulls(30).contains("http://n3.example:5000"));
+}
+
+TEST_F(ClusterPull, NodeThatJustFrozeGetsNoRedirectAndDelaysOnePullBriefly) {
+  fixture.network.isolate(io::NodeId("n3"));
+  int delayed = 0;
+  for (int i = 0; i < 30; ++i) {
+    const auto began = fixture["n1"].clock.monotonic();
+    EXPECT_FALSE(pulls(1).contains("http://n3.example:5000"));
+    const auto took = fixture["n1"].clock.monotonic() - began;
+    EXPECT_LT(took, 2 * cluster::max_probe_wait);
+    if (took >= cluster::max_probe_wait) ++delayed;
+  }
+  EXPECT_LE(delayed, 1);
+  fixture.shared.world.run_for(cluster::probe_interval * 20);
+  EXPECT_TRUE(fixture["n1"].client_urls->problems().empty()) << "the URL of a member that is down is not at fault";
+}
+
+io::Task<void> count_confirmation(cluster::ClientUrlMonitor* urls, int* confirmed) {
+  const bool answered = co_await urls->confirm(io::NodeId("n2"), "http://n2.example:5000");
+  if (answered) ++*confirmed;
+}
+
+TEST_F(ClusterPull, ConcurrentRequestsShareAProbe) {
+  Member& entry = fixture["n1"];
+  int confirmed = 0;
+  entry.executor.post([&] {
+    for (int i = 0; i < 50; ++i) entry.scope->spawn("confirm", count_confirmation(entry.client_urls.get(), &confirmed));
+  });
+  propagate();
+  EXPECT_EQ(confirmed, 50);
+  EXPECT_GE(entry.prober->pooled_probes, 1U);
+  EXPECT_LE(entry.prober->pooled_probes, 2U);
+}
+
+TEST_F(ClusterPull, UrlThatAnswersAsAnotherMemberIsReportedUntilItIsCorrected) {
+  Member& entry = fixture["n1"];
+  entry.prober->misdirected["n3"] = "n2";
+  EXPECT_FALSE(pulls(30).contains("http://n3.example:5000"));
+  fixture.shared.world.run_for(cluster::probe_interval * (cluster::probe_failures_to_report + 1));
+  const auto problems = entry.client_urls->problems();
+  ASSERT_EQ(problems.size(), 1U);
+  EXPECT_TRUE(problems[0].description.contains("http://n3.example:5000 (member n2 answers there instead)"));
+  entry.prober->misdirected.clear();
+  fixture.shared.world.run_for(cluster::reported_probe_interval + cluster::probe_interval);
+  EXPECT_TRUE(entry.client_urls->problems().empty());
+  EXPECT_TRUE(pulls(30).contains("http://n3.example:5000"));
 }
 
 // A repeated request suggests that the redirect failed, even if heartbeats have not yet detected a failure.

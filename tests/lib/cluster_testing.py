@@ -6,6 +6,7 @@ whether or not the test passed.
 import base64
 import contextlib
 import http.client
+import itertools
 import json
 import os
 import pathlib
@@ -325,6 +326,22 @@ class TestCluster:
             return read_view(pathlib.Path(directory) / 'view.db')
 
 
+class DisposableCluster(TestCluster):
+    """A cluster that stops quickly: its nodes skip cluster.stopDelay, and its etcds do not hand over the leadership."""
+
+    def stop(self):
+        for pid in list(self.stopped):
+            self.resume(pid)
+        for node in self.nodes:
+            if pid := node.pid:
+                tool.send(pid, signal.SIGINT)
+                node.wait_end(pid, tool.STOP_SECONDS)
+        for node in self.nodes:
+            if pid := node.etcd_pid:
+                tool.send(pid, signal.SIGKILL)
+        super().stop()
+
+
 def freeze(pid):
     """Sends SIGSTOP and waits until all threads of the process have stopped or the process has exited.
 
@@ -407,42 +424,30 @@ class SharedCluster(ht.TestCase):
 
 
 class Balancer:
-    """Runs haproxy in front of the nodes and sends each request to the next node, even on a keep-alive connection.
+    """Runs haproxy in front of the nodes, with the configuration from the how-to guide and only its addresses changed.
 
-    With `health_checks`, haproxy polls each node's /readyz and retries a failed request once on another node.
+    It sends each request to the next node, even on a keep-alive connection. Unless `health_checks` is set, the
+    health checks and retries are omitted, so that the client sees every response of every node.
     """
 
-    HEALTH_CHECKS = '''
-  option httpchk GET /readyz
-  option redispatch
-  retries 1
-  retry-on conn-failure empty-response 503
-  default-server check inter 200ms fall 1 rise 1'''
+    GUIDE = ht.ROOT / 'docs/how-to/load-balancers-and-mirrors.md'
 
     def __init__(self, directory, urls, health_checks=False):
         self.port, self.file, self.process = tool.free_ports(1)[0], pathlib.Path(directory) / 'haproxy.cfg', None
-        servers = '\n'.join(f'  server n{i} {urllib.parse.urlsplit(url).netloc}' for i, url in enumerate(urls))
-        self.file.write_text(f'''global
-  maxconn 2000
-defaults
-  mode http
-  timeout connect 5s
-  timeout client 60s
-  timeout server 60s
-  option http-server-close
-frontend registry
-  bind 127.0.0.1:{self.port}
-  default_backend nodes
-backend nodes
-  balance roundrobin{self.HEALTH_CHECKS if health_checks else ''}
-{servers}
-''')
+        text, = re.findall(r'```haproxy\n(.*?)```', self.GUIDE.read_text(), re.DOTALL)
+        text = text.replace('bind :5000', f'bind 127.0.0.1:{self.port}')
+        if not health_checks:
+            text = re.sub(r'^  (option (httpchk|redispatch)|http-check|retry-on|default-server|use_backend) .*| track .*', '', text,
+                          flags=re.MULTILINE)
+        for number, url in zip((1, 2, 3), itertools.cycle(urls)):
+            text = text.replace(f'node{number}.example:5000', urllib.parse.urlsplit(url).netloc)
+        self.file.write_text(text)
 
     def __enter__(self):
         program = shutil.which('haproxy', path=f'{os.environ.get("PATH", "")}:/usr/sbin')
         if not program:
             ht.missing_tool('haproxy is not installed; apt-get install haproxy')
-        self.process = subprocess.Popen([program, '-db', '-f', str(self.file)], stderr=subprocess.DEVNULL)
+        self.process = subprocess.Popen([program, '-db', '-n', '2000', '-f', str(self.file)], stderr=subprocess.DEVNULL)
         assert tool.wait_until(lambda: tool.get(f'http://127.0.0.1:{self.port}/v2/')[0] == 200, 10), 'haproxy is not up'
         return self
 

@@ -128,6 +128,7 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   pull.secure = client_uses_tls(call.request);  // A client that forges this only prevents its own redirects.
   pull.client = call.request.connection.client;
   pull.ticket = call.ticket;
+  pull.user_agent = call.request.headers.get("User-Agent").value_or("");
   if (none_match_hits(call.request.headers, digest)) {
     pull.length = 0;  // A 304 response has no body, so it needs no verification and no redirect.
     return pull;

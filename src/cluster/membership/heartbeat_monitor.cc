@@ -12,6 +12,7 @@ void HeartbeatMonitor::serve(PeerDispatch& dispatch, std::string boot) {
               [this, boot = std::move(boot)](io::NodeId, io::PeerRequest) -> io::Task<Result<io::PeerResponse>> {
                 const nlohmann::json pong = {{"node", members_.self().value()},
                                              {"boot", boot},
+                                             {"identifies", true},
                                              {"sending", sending_->load(std::memory_order_relaxed)},
                                              {"leaving", leaving_.load(std::memory_order_relaxed)}};
                 co_return io::PeerResponse{.result = pong.dump(), .body = nullptr};
@@ -25,8 +26,10 @@ void HeartbeatMonitor::run(io::TaskScope& scope) {
 // Each ping is a separate task, so an unresponsive member does not delay the others.
 io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
   while (true) {
-    record(members_.self(),
-           {.at = clock_.monotonic(), .sending = sending_->load(std::memory_order_relaxed), .leaving = leaving_});
+    record(members_.self(), {.at = clock_.monotonic(),
+                             .sending = sending_->load(std::memory_order_relaxed),
+                             .leaving = leaving_,
+                             .identifies = true});
     for (const auto& member : members_.members()) {
       if (member.id == members_.self()) continue;
       {
@@ -45,11 +48,12 @@ io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
   const auto response = co_await io::with_deadline(heartbeat_timeout, std::move(call));
   if (response) {
     const auto pong = nlohmann::json::parse(response->result, nullptr, false);
-    // Older versions do not send the fields "sending" and "leaving".
+    // Older versions do not send the fields "sending", "leaving" and "identifies".
     if (pong.is_object() && text_in(pong, "node") == id.value()) {
       record(id, {.at = clock_.monotonic(),
                   .sending = number_in(pong, "sending").value_or(0),
-                  .leaving = flag_in(pong, "leaving")});
+                  .leaving = flag_in(pong, "leaving"),
+                  .identifies = flag_in(pong, "identifies")});
     }
   }
   const MutexLock guard(mutex_);
@@ -71,6 +75,12 @@ bool HeartbeatMonitor::leaving(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
   const auto known = heartbeats_.find(id);
   return known != heartbeats_.end() && known->second.leaving;
+}
+
+bool HeartbeatMonitor::identifies(const io::NodeId& id) const {
+  const MutexLock guard(mutex_);
+  const auto known = heartbeats_.find(id);
+  return known == heartbeats_.end() || known->second.identifies;
 }
 
 std::optional<std::uint64_t> HeartbeatMonitor::fresh(const io::NodeId& id) const {

@@ -41,6 +41,8 @@ class HeartbeatMonitor {
   void begin_shutdown() { leaving_ = true; }
   // Returns true if the member announced its shutdown. It stays true until the member responds again after a restart.
   bool leaving(const io::NodeId& id) const;
+  // Returns false if the member is known to run a version whose /readyz does not name the member.
+  bool identifies(const io::NodeId& id) const;
 
   // Adds `bytes` to the load that this node reports, for as long as the returned handle exists.
   std::shared_ptr<const void> sending(std::uint64_t bytes);
@@ -50,6 +52,7 @@ class HeartbeatMonitor {
     io::MonotonicTime at;
     std::uint64_t sending = 0;
     bool leaving = false;
+    bool identifies = false;
     bool unreachable = false;  // The last ping was refused or disconnected.
   };
   io::Task<void> loop(io::TaskScope& scope);

@@ -1,8 +1,6 @@
 #include "cluster/routing/choose.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <limits>
 
 namespace hansa::cluster {
@@ -28,32 +26,6 @@ std::uint64_t weight_of(std::string_view key, std::string_view id) {
   return hash ^ (hash >> 31);
 }
 
-// Returns the four octets of an IPv4 address, or nullopt if `host` is not one.
-std::optional<std::array<unsigned, 4>> parse_ipv4(std::string_view host) {
-  std::array<unsigned, 4> out{};
-  for (std::size_t i = 0; i < out.size(); ++i) {
-    const auto dot = host.find('.');
-    const std::string_view part = host.substr(0, dot);
-    const auto [end, error] = std::from_chars(part.data(), part.data() + part.size(), out[i]);
-    if (error != std::errc() || end != part.data() + part.size() || part.empty() || out[i] > 255) return std::nullopt;
-    const bool last = i + 1 == out.size();
-    if (last != (dot == std::string_view::npos)) return std::nullopt;
-    host = last ? std::string_view() : host.substr(dot + 1);
-  }
-  return out;
-}
-
-bool is_private(std::string_view host) {
-  // Treat every IPv6 literal as private. They are rare, and the only cost is that the blob is served without a
-  // redirect.
-  if (host.starts_with('[')) return true;
-  const auto address = parse_ipv4(host);
-  if (!address) return false;
-  const auto [a, b, c, d] = *address;
-  return a == 0 || a == 10 || a == 127 || (a == 172 && b >= 16 && b < 32) || (a == 192 && b == 168) ||
-         (a == 169 && b == 254) || (a == 100 && b >= 64 && b < 128);
-}
-
 }  // namespace
 
 std::string source_key(const oci::Digest& digest, std::uint64_t offset) {
@@ -75,17 +47,6 @@ std::optional<std::size_t> choose_source(std::span<const Source> sources, std::s
     heaviest = weight;
   }
   return best;
-}
-
-bool may_redirect_to(std::string_view url, bool secure) {
-  constexpr std::string_view plain = "http://";
-  constexpr std::string_view tls = "https://";
-  const bool is_tls = url.starts_with(tls);
-  if (!is_tls && (secure || !url.starts_with(plain))) return false;
-  std::string_view host = url.substr(is_tls ? tls.size() : plain.size());
-  host = host.substr(0, host.find('/'));
-  if (!host.starts_with('[')) host = host.substr(0, host.find(':'));
-  return !host.empty() && !is_private(host);
 }
 
 }  // namespace hansa::cluster

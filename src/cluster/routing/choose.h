@@ -34,9 +34,4 @@ std::string source_key(const oci::Digest& digest, std::uint64_t offset);
 // Returns the index of the source that should serve a request of `bytes` bytes, or nullopt if `sources` is empty.
 std::optional<std::size_t> choose_source(std::span<const Source> sources, std::string_view key, std::uint64_t bytes);
 
-// Returns true if a client may be redirected to `url`. The URL must have the form http(s)://host[:port], and must use
-// HTTPS if the client did (`secure`). Private and loopback IP literals are rejected, because clients such as
-// go-containerregistry refuse them to prevent request forgery. Give such members a host name with `cluster.node.url`.
-bool may_redirect_to(std::string_view url, bool secure);
-
 }  // namespace hansa::cluster

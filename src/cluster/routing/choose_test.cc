@@ -74,19 +74,5 @@ TEST(ChooseSource, RangesOfOneBlobSpreadOverMembers) {
   EXPECT_EQ(source_key(digest(1), 1), source_key(digest(1), range_bucket - 1));
 }
 
-TEST(MayRedirectTo, AllowsOnlyHostNamesAndPublicAddressesAndNoTlsDowngrade) {
-  for (const char* good : {"http://r1.example:5000", "https://r1.example", "http://localhost:5000", "http://node1",
-                           "http://8.8.8.8:5000", "http://172.15.0.1", "http://1.2.3.4.example"}) {
-    EXPECT_TRUE(may_redirect_to(good, false)) << good;
-  }
-  for (const char* bad : {"", "ftp://r1.example", "http://", "http://127.0.0.1:5000", "http://10.1.2.3", "r1.example",
-                          "http://192.168.1.1:80/", "https://172.16.0.1", "http://[::1]:5000", "http://169.254.1.1",
-                          "http://100.64.0.1", "http://0.0.0.0:5000"}) {
-    EXPECT_FALSE(may_redirect_to(bad, false)) << bad;
-  }
-  EXPECT_TRUE(may_redirect_to("https://r1.example", true));
-  EXPECT_FALSE(may_redirect_to("http://r1.example", true));
-}
-
 }  // namespace
 }  // namespace hansa::cluster

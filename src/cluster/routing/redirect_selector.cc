@@ -28,8 +28,9 @@ void RedirectSelector::remember_redirect(std::string key, io::NodeId to, io::Mon
   recent_.insert_or_assign(std::move(key), Redirect{.to = std::move(to), .at = now});
 }
 
-Result<std::optional<std::string>> RedirectSelector::elsewhere(catalog::Snapshot& view, const Wanted& wanted) {
-  const std::optional<std::string> serve_locally;
+Result<std::optional<RedirectSelector::Candidate>> RedirectSelector::choose(catalog::Snapshot& view,
+                                                                            const Wanted& wanted) {
+  const std::optional<Candidate> serve_locally;
   const std::uint64_t bytes = std::min(wanted.bytes, max_load_per_response);
   if (route_ != Route::redirect || bytes < min_redirect_size) return serve_locally;
   HANSA_TRY(const auto layout, view.layout());
@@ -44,7 +45,7 @@ Result<std::optional<std::string>> RedirectSelector::elsewhere(catalog::Snapshot
       continue;
     }
     const std::string& url = member.record.addresses.client;
-    if (!self && (!member.alive || !may_redirect_to(url, wanted.secure))) continue;
+    if (!self && (!member.alive || !may_redirect_to(url, wanted.traits) || !urls_.usable(member.id, url))) continue;
     const auto sending = heartbeats_.fresh(member.id);
     if (!self && (!sending || heartbeats_.leaving(member.id))) continue;
     sources.push_back({.id = member.id, .load = sending.value_or(0)});
@@ -71,8 +72,15 @@ Result<std::optional<std::string>> RedirectSelector::elsewhere(catalog::Snapshot
     return serve_locally;
   }
   if (!wanted.client.empty()) remember_redirect(request_key, sources[*chosen].id, now);
+  return std::optional(Candidate{.id = sources[*chosen].id, .url = urls[*chosen]});
+}
+
+io::Task<std::optional<std::string>> RedirectSelector::confirm(Candidate candidate) {
+  const bool answered = co_await urls_.confirm(candidate.id, candidate.url);
+  if (!answered) co_return std::nullopt;
   ++redirects_;
-  return std::optional(urls[*chosen]);
+  while (candidate.url.ends_with('/')) candidate.url.pop_back();
+  co_return std::move(candidate.url);
 }
 
 }  // namespace hansa::cluster

@@ -2,11 +2,12 @@
 // docs/design/replication.md.
 //
 // A peer is eligible if its watermark covers the blob, it has answered a heartbeat within the last second, it is not
-// shutting down, and clients accept its address (choose.h). Its load is the number of bytes that it reports to be
-// sending, plus the bytes that this node has recently redirected to it.
+// shutting down, it was ready at the last probe of its client URL, and the client accepts that URL (client_url.h). Its
+// load is the number of bytes that it reports to be sending, plus the bytes that this node has recently redirected to
+// it. The chosen peer must then answer a new probe, so a peer that failed before the request arrived gets no redirect.
 //
-// Heartbeats need a few hundred milliseconds to detect a dead member, but clients retry at once. A client that repeats
-// a request within retry_window is therefore not redirected to the same member again.
+// A client may be unable to reach a peer that this node can reach. A client that repeats a request within retry_window
+// is therefore not redirected to the same member again.
 //
 // Thread safety: all methods are thread-safe. The constructor's arguments must outlive this object.
 #pragma once
@@ -20,6 +21,8 @@
 #include "catalog/query/snapshot.h"
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/routing/choose.h"
+#include "cluster/routing/client_url.h"
+#include "cluster/routing/client_url_monitor.h"
 #include "cluster/routing/route.h"
 
 namespace hansa::cluster {
@@ -35,18 +38,26 @@ inline constexpr std::size_t max_recent_redirects = 10'000;
 
 class RedirectSelector {
  public:
-  RedirectSelector(const Membership& members, HeartbeatMonitor& heartbeats, io::Clock& clock, Route route)
-      : members_(members), heartbeats_(heartbeats), clock_(clock), route_(route) {}
+  RedirectSelector(const Membership& members, HeartbeatMonitor& heartbeats, ClientUrlMonitor& urls, io::Clock& clock,
+                   Route route)
+      : members_(members), heartbeats_(heartbeats), urls_(urls), clock_(clock), route_(route) {}
 
   struct Wanted {
     oci::Digest digest;
     std::uint64_t offset = 0;
     std::uint64_t bytes = 0;
-    bool secure = false;  // The client connected over TLS.
-    std::string client;   // The client's address. If it is empty, retries are not detected.
+    ClientTraits traits;
+    std::string client;  // The client's address. If it is empty, retries are not detected.
   };
-  // Returns the URL of the member to redirect the client to, or nullopt if this node should serve the blob.
-  Result<std::optional<std::string>> elsewhere(catalog::Snapshot& view, const Wanted& wanted);
+  struct Candidate {
+    io::NodeId id;
+    std::string url;
+  };
+  // Returns the peer that should serve the blob, or nullopt if this node should. The peer must pass confirm().
+  Result<std::optional<Candidate>> choose(catalog::Snapshot& view, const Wanted& wanted);
+  // Probes the peer. Returns the URL to redirect the client to, without a trailing slash, or nullopt if this node
+  // should serve the blob after all. Takes at most max_probe_wait.
+  io::Task<std::optional<std::string>> confirm(Candidate candidate);
 
   // Adds a response of `bytes` bytes to this node's load for as long as the returned handle exists.
   std::shared_ptr<const void> sending(std::uint64_t bytes) {
@@ -71,6 +82,7 @@ class RedirectSelector {
 
   const Membership& members_;
   HeartbeatMonitor& heartbeats_;
+  ClientUrlMonitor& urls_;
   io::Clock& clock_;
   const Route route_;
   Mutex mutex_;

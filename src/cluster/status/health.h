@@ -37,6 +37,7 @@ struct StatusInput {
   std::string metadata = "{}";             // This and `voters` are JSON objects that status_json() includes.
   std::string voters = "{}";
   std::vector<TrafficHistory::Member> history;  // Recent traffic. Empty if traffic is not measured.
+  std::vector<std::string> balancing = {};      // The clients whose pulls are not spread over all members.
 };
 
 // Returns true if the member's watermark has reached the revision of the newest layout. It may still have exceptions.

@@ -150,6 +150,7 @@ std::string status_json(const StatusInput& input) {
                     {"under_replicated_blobs", under_replicated_blobs(input)},
                     {"degraded", problems_of(input)},
                     {"drift", drift_of(input)},
+                    {"balancing", input.balancing},
                     {"metadata", object_of(input.metadata)},
                     {"voters", voters_of(input)},
                     {"history", history_of(input)}};

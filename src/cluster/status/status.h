@@ -27,6 +27,7 @@
 //   layout                       {number, members: [id], write_copies, revision}
 //   degraded[]                   one sentence for each problem
 //   drift[]                      {rule, groups: [[id]]}; the members of a group have the same value for that setting
+//   balancing[]                  one sentence for each group of clients that is not redirected to some members
 //   metadata, voters             the state of the metadata store and of the managed etcd voters
 //   history                      {step_seconds, members: [{id, sent: [], received: []}]}
 //                                bytes per second for each recent step, oldest first; null if unknown

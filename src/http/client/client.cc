@@ -281,8 +281,9 @@ io::Task<Result<ClientResponse>> Client::send(std::string address, ClientRequest
   const auto target = parse_target(address);
   const bool pinned = !request.pinned_ca.empty();
   std::string identity = request.identity.empty() && target ? target->host : request.identity;
-  const std::string key = pinned ? std::string() : address + " " + request.identity;
-  ConnectionPtr kept = pinned ? nullptr : loop->take(key);
+  const bool pooled = request.pooled && !pinned;
+  const std::string key = pooled ? address + " " + request.identity : std::string();
+  ConnectionPtr kept = pooled ? loop->take(key) : nullptr;
   if (kept != nullptr) {
     loop->shared->reused.fetch_add(1, std::memory_order_relaxed);
     Exchange exchange(std::move(kept), request);

@@ -50,6 +50,7 @@ struct ClientRequest {
   // Sends the body only after "100 Continue", so that a rejected request transfers no data.
   bool expect_continue = false;
   bool idempotent = false;
+  bool pooled = true;  // If false, the request gets a new connection, which is closed afterwards.
   // The host name or IP address that the server's certificate must match. Defaults to the host of the address.
   std::string identity;
   // If set, the client uses TLS and trusts only the CA with this fingerprint (see TlsContext::pinned_client). The

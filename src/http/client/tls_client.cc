@@ -39,6 +39,17 @@ int verify_pinned(X509_STORE_CTX* chain, void* expected) {
   return 0;
 }
 
+// Ignores every verification error except a wrong name or validity period of the server's own certificate.
+int verify_without_issuer(int valid, X509_STORE_CTX* chain) {
+  if (valid == 1) return 1;
+  const int error = X509_STORE_CTX_get_error(chain);
+  const bool wrong_name = error == X509_V_ERR_HOSTNAME_MISMATCH || error == X509_V_ERR_IP_ADDRESS_MISMATCH;
+  const bool wrong_time = error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID;
+  if (wrong_name || (wrong_time && X509_STORE_CTX_get_error_depth(chain) == 0)) return 0;
+  X509_STORE_CTX_set_error(chain, X509_V_OK);
+  return 1;
+}
+
 }  // namespace
 
 Result<std::shared_ptr<TlsContext>> TlsContext::make_client() {
@@ -63,6 +74,8 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load_client(const ClientTls& fil
     }
     // Also trust a server certificate or an intermediate CA that is itself in the store, as Go programs do.
     X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context->context_), X509_V_FLAG_PARTIAL_CHAIN);
+  } else if (files.trust == ClientTls::Trust::any_issuer) {
+    SSL_CTX_set_verify(context->context_, SSL_VERIFY_PEER, verify_without_issuer);
   } else {
     HANSA_CHECK(check_tls_file("CA", files.ca));
     if (!trust_tls_file(context->context_, files.ca)) {

@@ -22,7 +22,8 @@ struct ClientTls {
   std::string certificate;  // The client's certificate chain. If empty, it presents none.
   std::string key;
   // Which server certificates are accepted: those signed by `ca`, those that the operating system trusts, or all.
-  enum class Trust : std::uint8_t { ca_file, system, any } trust = Trust::ca_file;
+  // any_issuer accepts all that have the right name and validity period, which does not authenticate the server.
+  enum class Trust : std::uint8_t { ca_file, system, any, any_issuer } trust = Trust::ca_file;
 };
 
 class TlsContext {

@@ -58,6 +58,28 @@ class StoreConnection final : public meta::MetadataStore {
   catalog::testing::Fixture& shared_;
 };
 
+// Probes http://ID.example:5000 with a call to member ID, so that probes are subject to the faults of the network.
+class PeerProber final : public cluster::UrlProber {
+ public:
+  explicit PeerProber(io::PeerNetwork& peers) : peers_(peers) {}
+  std::map<std::string, std::string> misdirected;  // For a member id, the member that answers at its URL instead.
+  std::uint64_t pooled_probes = 0;
+
+  io::Task<Result<cluster::ProbeAnswer>> probe(std::string url, cluster::ProbeConnection connection) override {
+    if (connection == cluster::ProbeConnection::pooled) ++pooled_probes;
+    const std::string host = cluster::parse_client_url(url).value_or(cluster::ClientUrl()).host;
+    std::string id = host.substr(0, host.find('.'));
+    if (misdirected.contains(id)) id = misdirected.at(id);
+    auto call = peers_.call(io::NodeId(id), {.verb = "ping", .arguments = "{}", .body = nullptr});
+    const auto answered = co_await io::with_deadline(cluster::heartbeat_timeout, std::move(call));
+    if (!answered) co_return answered.error();
+    co_return cluster::ProbeAnswer{.status = 200, .node = id};
+  }
+
+ private:
+  io::PeerNetwork& peers_;
+};
+
 // One node of a TestCluster.
 class Member {
  public:
@@ -103,7 +125,11 @@ class Member {
                                                                       .clock = clock,
                                                                       .random = random,
                                                                       .log = log});
-    redirects = std::make_unique<cluster::RedirectSelector>(*members, *heartbeats, clock, cluster::Route::redirect);
+    prober = std::make_unique<PeerProber>(*peer);
+    client_urls = std::make_unique<cluster::ClientUrlMonitor>(
+        cluster::ClientUrlMonitor::Ports{.members = *members, .heartbeats = *heartbeats, .clock = clock, .log = log});
+    redirects = std::make_unique<cluster::RedirectSelector>(*members, *heartbeats, *client_urls, clock,
+                                                            cluster::Route::redirect);
     registry = make_registry(*catalog, *blobs, random, log, {.secret = "the cluster's", .max_uploads = max_uploads},
                              ClusterDependencies{.replication = *replication,
                                                  .relays = *relays,
@@ -125,12 +151,18 @@ class Member {
       return dispatch.handle(std::move(from), std::move(request));
     });
   }
+  // Starts the probes of client URLs, without which this member redirects no client.
+  void start_probes() {
+    executor.post([this] { client_urls->run(*scope, *prober); });
+  }
   void stop() {
     if (!peer) return;
     sim::run(shared_.world, executor, scope->close());
     sim::run(shared_.world, executor, peer->close());
     registry.reset();
     redirects.reset();
+    client_urls.reset();
+    prober.reset();
     relays.reset();
     heartbeats.reset();
     replication.reset();
@@ -205,6 +237,8 @@ class Member {
   std::unique_ptr<cluster::HeartbeatMonitor> heartbeats;
   std::unique_ptr<cluster::Relays> relays;
   std::unique_ptr<io::TaskScope> scope;
+  std::unique_ptr<PeerProber> prober;
+  std::unique_ptr<cluster::ClientUrlMonitor> client_urls;
   std::unique_ptr<cluster::RedirectSelector> redirects;
   std::unique_ptr<RegistryService> registry;
 

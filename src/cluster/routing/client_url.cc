@@ -1,0 +1,106 @@
+#include "cluster/routing/client_url.h"
+
+#include <arpa/inet.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+namespace hansa::cluster {
+namespace {
+
+enum class HostKind : std::uint8_t {
+  global,           // A host name or a public address.
+  private_address,  // RFC 1918 or RFC 4193.
+  local_address,    // Loopback, link-local or unspecified, so its meaning depends on where the client is.
+};
+
+HostKind ipv4_kind(std::uint8_t a, std::uint8_t b) {
+  if (a == 0 || a == 127 || (a == 169 && b == 254)) return HostKind::local_address;
+  if (a == 10 || (a == 172 && b >= 16 && b < 32) || (a == 192 && b == 168)) return HostKind::private_address;
+  return HostKind::global;
+}
+
+HostKind host_kind(const std::string& host) {
+  std::array<std::uint8_t, 16> bytes{};
+  if (!host.starts_with('[')) {
+    return ::inet_pton(AF_INET, host.c_str(), bytes.data()) == 1 ? ipv4_kind(bytes[0], bytes[1]) : HostKind::global;
+  }
+  // This fails for an address with a zone, which is link-local.
+  if (::inet_pton(AF_INET6, host.substr(1, host.size() - 2).c_str(), bytes.data()) != 1) return HostKind::local_address;
+  if (std::ranges::all_of(std::span(bytes).first(10), [](std::uint8_t byte) { return byte == 0; })) {
+    const bool mapped_ipv4 = bytes[10] == 0xff && bytes[11] == 0xff;
+    return mapped_ipv4 ? ipv4_kind(bytes[12], bytes[13]) : HostKind::local_address;
+  }
+  if (bytes[0] == 0xfe && (bytes[1] & 0xc0) == 0x80) return HostKind::local_address;
+  return (bytes[0] & 0xfe) == 0xfc ? HostKind::private_address : HostKind::global;
+}
+
+void append_url(std::string& list, const std::string& url) {
+  list += (list.empty() ? "" : ", ") + url;
+}
+
+}  // namespace
+
+std::optional<ClientUrl> parse_client_url(std::string_view url) {
+  const bool tls = url.starts_with("https://");
+  if (!tls && !url.starts_with("http://")) return std::nullopt;
+  url.remove_prefix(url.find("//") + 2);
+  while (url.ends_with('/')) url.remove_suffix(1);
+  const std::string_view authority = url.substr(0, url.find('/'));
+  const std::size_t host_end = authority.starts_with('[') ? authority.find(']') + 1 : authority.find(':');
+  const std::string_view host = authority.substr(0, host_end);
+  if (host.empty()) return std::nullopt;
+  std::string address(authority);
+  if (host == authority) address += tls ? ":443" : ":80";
+  return ClientUrl{.tls = tls,
+                   .host = std::string(host),
+                   .address = std::move(address),
+                   .path = std::string(url.substr(authority.size()))};
+}
+
+// Programs that embed go-containerregistry can replace its User-Agent, and a refused redirect fails their pull. An
+// unknown client therefore counts as refusing.
+bool follows_private_redirects(std::string_view user_agent) {
+  static constexpr std::array<std::string_view, 14> products = {
+      "Buildah", "buildkit", "containerd", "containers", "cri-o",     "curl",   "docker",
+      "Helm",    "libpod",   "oras",       "oras-go",    "regclient", "skopeo", "Wget"};
+  if (user_agent.contains("go-containerregistry")) return false;
+  return std::ranges::find(products, user_agent.substr(0, user_agent.find('/'))) != products.end();
+}
+
+bool may_redirect_to(std::string_view url, ClientTraits client) {
+  const auto parts = parse_client_url(url);
+  if (!parts || (client.secure && !parts->tls)) return false;
+  const HostKind kind = host_kind(parts->host);
+  return kind == HostKind::global || (kind == HostKind::private_address && client.follows_private);
+}
+
+std::vector<std::string> balancing_limits(Route route, std::span<const std::string> urls) {
+  if (urls.size() < 2) return {};
+  if (route != Route::redirect) return {"off for all clients of this member: its cluster.route is not redirect"};
+  std::string local;
+  std::string private_only;
+  std::string plain;
+  for (const std::string& url : urls) {
+    if (!may_redirect_to(url, {.secure = false, .follows_private = true})) {
+      append_url(local, url);
+      continue;
+    }
+    if (!may_redirect_to(url, {.secure = false, .follows_private = false})) append_url(private_only, url);
+    if (!may_redirect_to(url, {.secure = true, .follows_private = true})) append_url(plain, url);
+  }
+  std::vector<std::string> out;
+  if (!local.empty()) {
+    out.push_back("off for all clients towards " + local +
+                  ": the address is loopback or link-local; use a host name in cluster.node.url");
+  }
+  if (!private_only.empty()) {
+    out.push_back("off for crane, other go-containerregistry tools and unknown clients towards " + private_only +
+                  ": they may refuse a private IP address; use a host name in cluster.node.url");
+  }
+  if (!plain.empty()) out.push_back("off for clients that use TLS towards " + plain + ": the URL is plain HTTP");
+  return out;
+}
+
+}  // namespace hansa::cluster

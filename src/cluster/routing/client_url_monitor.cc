@@ -1,0 +1,196 @@
+#include "cluster/routing/client_url_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace hansa::cluster {
+namespace {
+
+constexpr int probe_status_ready = 200;
+constexpr int probe_status_not_ready = 503;
+constexpr std::size_t max_shown_node_id = 64;  // Any server may answer at a wrong URL, so its text is cut.
+
+Error probe_not_confirmed() {
+  return make_error(ErrorCode::unavailable, "the member did not answer the probe as ready");
+}
+
+io::Work end_probe_wait_on_cancel(io::Completion<Result<void>> waiter) {
+  return [waiter] { waiter.complete(make_error(ErrorCode::cancelled, "cancelled while waiting for a probe")); };
+}
+
+}  // namespace
+
+ProbeVerdict judge_probe(const Result<ProbeAnswer>& answer, const io::NodeId& id, bool identifies) {
+  if (!answer) return {.ready = false, .failure = answer.error().message};
+  const bool older_version = !identifies && answer->node.empty() &&
+                             (answer->status == probe_status_ready || answer->status == probe_status_not_ready);
+  if (answer->node == id.value() || older_version) {
+    return {.ready = answer->status == probe_status_ready, .failure = {}};
+  }
+  if (answer->node.empty()) {
+    return {.ready = false,
+            .failure = "/readyz returned status " + std::to_string(answer->status) + " without a member id"};
+  }
+  return {.ready = false, .failure = "member " + answer->node.substr(0, max_shown_node_id) + " answers there instead"};
+}
+
+void ClientUrlMonitor::run(io::TaskScope& scope, UrlProber& prober) {
+  scope.spawn("find client URLs", discover(scope, prober));
+}
+
+io::Task<void> ClientUrlMonitor::discover(io::TaskScope& scope, UrlProber& prober) {
+  while (true) {
+    for (const auto& member : ports_.members.members()) {
+      const std::string& url = member.record.addresses.client;
+      if (!is_current(member.id, url)) continue;
+      {
+        const MutexLock guard(mutex_);
+        const auto [entry, inserted] = targets_.try_emplace(member.id);
+        if (!inserted) continue;
+        entry->second.url = url;
+      }
+      scope.spawn("probe a client URL", watch(member.id, url, prober));
+    }
+    auto slept = co_await io::sleep_for(heartbeat_interval);
+    if (!slept) co_return;
+  }
+}
+
+// The only member of a cluster is not probed, because no client is redirected to it.
+bool ClientUrlMonitor::is_current(const io::NodeId& id, const std::string& url) const {
+  const auto members = ports_.members.members();
+  const auto member = std::ranges::find(members, id, &MemberState::id);
+  return members.size() > 1 && member != members.end() && member->record.addresses.client == url;
+}
+
+bool ClientUrlMonitor::responds(const io::NodeId& id) const {
+  return ports_.heartbeats.fresh(id).has_value() && !ports_.heartbeats.leaving(id);
+}
+
+io::Task<void> ClientUrlMonitor::watch(io::NodeId id, std::string url, UrlProber& prober) {
+  const io::TaskContext& context = co_await io::current_context();
+  while (!context.cancelled() && is_current(id, url)) {
+    co_await probe_once(id, url, prober);
+    auto pause = wait_for_request(id);
+    // Both a request and the deadline start the next probe.
+    [[maybe_unused]] const auto woken = co_await io::with_deadline(pause_after_probe(id), std::move(pause));
+  }
+  const MutexLock guard(mutex_);
+  for (const Waiter& waiter : targets_.at(id).waiters) waiter.complete(probe_not_confirmed());
+  targets_.erase(id);
+}
+
+io::Task<void> ClientUrlMonitor::probe_once(io::NodeId id, std::string url, UrlProber& prober) {
+  std::vector<Waiter> waiters;
+  ProbeConnection connection = ProbeConnection::pooled;
+  {
+    const MutexLock guard(mutex_);
+    Target& target = targets_.at(id);
+    waiters.swap(target.waiters);
+    const io::MonotonicTime now = ports_.clock.monotonic();
+    target.probing_since = now;
+    if (waiters.empty() || !target.ready || now - target.last_fresh_probe >= max_fresh_probe_age) {
+      connection = ProbeConnection::fresh;
+      target.last_fresh_probe = now;
+    }
+  }
+  const bool responded_before = responds(id);
+  const auto answer = co_await prober.probe(std::move(url), connection);
+  const ProbeVerdict verdict = judge_probe(answer, id, ports_.heartbeats.identifies(id));
+  const bool cancelled = !answer && answer.error().code == ErrorCode::cancelled;
+  if (!cancelled) record(id, verdict, responded_before && responds(id));
+  for (const Waiter& waiter : waiters) {
+    waiter.complete(verdict.ready ? Result<void>() : Result<void>(probe_not_confirmed()));
+  }
+}
+
+// A failure says nothing about the URL if the member does not respond to heartbeats either.
+void ClientUrlMonitor::record(const io::NodeId& id, const ProbeVerdict& verdict, bool member_responds) {
+  bool was_reported = false;
+  bool is_reported = false;
+  std::string url;
+  {
+    const MutexLock guard(mutex_);
+    Target& target = targets_.at(id);
+    was_reported = target.reported();
+    target.probing_since.reset();
+    target.ready = verdict.ready;
+    target.failure = verdict.failure;
+    if (verdict.failure.empty()) {
+      target.failures = 0;
+    } else if (member_responds) {
+      ++target.failures;
+    } else if (!was_reported) {
+      target.failures = 0;
+    }
+    is_reported = target.reported();
+    url = target.url;
+  }
+  if (is_reported && !was_reported) {
+    ports_.log.warn("failed to reach a member at its client URL; no clients are redirected to it",
+                    {{"node", id.value()}, {"url", url}, {"error", verdict.failure}});
+  } else if (was_reported && !is_reported) {
+    ports_.log.info("reached a member at its client URL again", {{"node", id.value()}, {"url", url}});
+  }
+}
+
+io::Duration ClientUrlMonitor::pause_after_probe(const io::NodeId& id) const {
+  const MutexLock guard(mutex_);
+  return targets_.at(id).reported() ? reported_probe_interval : probe_interval;
+}
+
+io::Task<Result<void>> ClientUrlMonitor::wait_for_request(io::NodeId id) {
+  auto wait = io::wait_for<Result<void>>([this, &id](Waiter wake) -> io::Work {
+    const MutexLock guard(mutex_);
+    Target& target = targets_.at(id);
+    if (!target.waiters.empty()) wake.complete({});
+    target.wake = wake;
+    return end_probe_wait_on_cancel(std::move(wake));
+  });
+  co_return co_await wait;
+}
+
+io::Task<Result<void>> ClientUrlMonitor::wait_for_probe(io::NodeId id, std::string url) {
+  auto wait = io::wait_for<Result<void>>([this, &id, &url](Waiter waiter) -> io::Work {
+    const MutexLock guard(mutex_);
+    const auto target = targets_.find(id);
+    if (target == targets_.end() || target->second.url != url || !target->second.ready) {
+      waiter.complete(probe_not_confirmed());
+      return nullptr;
+    }
+    target->second.waiters.push_back(waiter);
+    if (target->second.wake) target->second.wake->complete({});
+    return end_probe_wait_on_cancel(std::move(waiter));
+  });
+  co_return co_await wait;
+}
+
+io::Task<bool> ClientUrlMonitor::confirm(io::NodeId id, std::string url) {
+  auto wait = wait_for_probe(std::move(id), std::move(url));
+  const auto answered = co_await io::with_deadline(max_probe_wait, std::move(wait));
+  co_return answered.has_value();
+}
+
+bool ClientUrlMonitor::usable(const io::NodeId& id, const std::string& url) const {
+  const MutexLock guard(mutex_);
+  const auto target = targets_.find(id);
+  if (target == targets_.end() || target->second.url != url || !target->second.ready) return false;
+  const auto& since = target->second.probing_since;
+  return !since || ports_.clock.monotonic() - *since < max_probe_wait;
+}
+
+std::vector<ClientUrlMonitor::Problem> ClientUrlMonitor::problems() const {
+  std::vector<Problem> out;
+  const MutexLock guard(mutex_);
+  for (const auto& [id, target] : targets_) {
+    if (!target.reported()) continue;
+    out.push_back({.id = id,
+                   .description = "does not answer at its client URL " + target.url + " (" + target.failure +
+                                  "), so it gets no redirects. Correct its cluster.node.url or its certificate. If "
+                                  "only clients can use that URL, let the members reach /readyz there without "
+                                  "credentials, or set cluster.route to proxy on every member"});
+  }
+  return out;
+}
+
+}  // namespace hansa::cluster

@@ -1,0 +1,94 @@
+// ClientUrlMonitor probes the client URL of every member, including this one (ADR 18). It confirms the target of each
+// redirect, and it reports members that respond to heartbeats but not at their client URL.
+//
+// One task per member sends one probe at a time: at once if requests are waiting for one, and otherwise periodically.
+// Requests that arrive during a probe share the next one.
+//
+// Thread safety: call run() on the scope's executor. The other methods are thread-safe. The ports must outlive this
+// object, and the scope must be closed before it is destroyed.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "base/mutex.h"
+#include "cluster/membership/heartbeat_monitor.h"
+#include "cluster/routing/url_prober.h"
+#include "io/wait.h"
+
+namespace hansa::cluster {
+
+// The longest time that a request waits for the target of its redirect to answer.
+inline constexpr io::Duration max_probe_wait = std::chrono::milliseconds(250);
+// The time between periodic probes of one member.
+inline constexpr io::Duration probe_interval = std::chrono::seconds(1);
+// The same for a URL that has been reported. It is longer because a failing name lookup can occupy a thread.
+inline constexpr io::Duration reported_probe_interval = std::chrono::seconds(5);
+// Probes for requests reuse a connection, which hides a changed name or certificate for at most this long.
+inline constexpr io::Duration max_fresh_probe_age = std::chrono::seconds(5);
+// A URL is reported after this many consecutive failures. A starting member answers heartbeats before it listens.
+inline constexpr std::size_t probe_failures_to_report = 4;
+
+struct ProbeVerdict {
+  bool ready = false;   // Clients may be redirected to the member.
+  std::string failure;  // Why the URL did not answer as the member. Empty if it did, even if the member is not ready.
+};
+// Judges a probe of member `id`. `identifies` is false for an older version, which does not name itself in the answer.
+ProbeVerdict judge_probe(const Result<ProbeAnswer>& answer, const io::NodeId& id, bool identifies);
+
+class ClientUrlMonitor {
+ public:
+  struct Ports {
+    const Membership& members;
+    const HeartbeatMonitor& heartbeats;
+    io::Clock& clock;
+    Logger& log;
+  };
+  explicit ClientUrlMonitor(Ports ports) : ports_(ports) {}
+
+  // Starts probing. Until then no member is usable. `prober` must outlive the scope's tasks.
+  void run(io::TaskScope& scope, UrlProber& prober);
+
+  // Returns true if the last probe found the member ready at `url`, and no probe has been pending for max_probe_wait.
+  bool usable(const io::NodeId& id, const std::string& url) const;
+  // Returns true if the member answers, within max_probe_wait, a probe of `url` that begins after this call.
+  io::Task<bool> confirm(io::NodeId id, std::string url);
+
+  struct Problem {
+    io::NodeId id;
+    std::string description;  // The URL, the reason and the remedy. It continues a sentence that names the member.
+  };
+  std::vector<Problem> problems() const;
+
+ private:
+  using Waiter = io::Completion<Result<void>>;
+  struct Target {
+    std::string url;
+    bool ready = false;
+    std::optional<io::MonotonicTime> probing_since;
+    io::MonotonicTime last_fresh_probe;
+    std::size_t failures = 0;     // Consecutive failed probes while the member responded to heartbeats.
+    std::string failure;          // The reason for the last of them.
+    std::vector<Waiter> waiters;  // Requests that wait for the next probe.
+    std::optional<Waiter> wake;   // Ends the pause between two probes.
+    bool reported() const { return failures >= probe_failures_to_report; }
+  };
+  io::Task<void> discover(io::TaskScope& scope, UrlProber& prober);
+  io::Task<void> watch(io::NodeId id, std::string url, UrlProber& prober);
+  io::Task<void> probe_once(io::NodeId id, std::string url, UrlProber& prober);
+  io::Task<Result<void>> wait_for_request(io::NodeId id);
+  io::Task<Result<void>> wait_for_probe(io::NodeId id, std::string url);
+  void record(const io::NodeId& id, const ProbeVerdict& verdict, bool member_responds);
+  io::Duration pause_after_probe(const io::NodeId& id) const;
+  bool is_current(const io::NodeId& id, const std::string& url) const;
+  bool responds(const io::NodeId& id) const;
+
+  const Ports ports_;
+  mutable Mutex mutex_;
+  std::map<io::NodeId, Target> targets_ HANSA_GUARDED_BY(mutex_);  // An entry exists while its watch() runs.
+};
+
+}  // namespace hansa::cluster

@@ -1,0 +1,81 @@
+#include "cluster/routing/client_url.h"
+
+#include <gtest/gtest.h>
+
+#include "cluster/routing/client_url_monitor.h"
+
+namespace hansa::cluster {
+namespace {
+
+constexpr ClientTraits refusing_client{.secure = false, .follows_private = false};
+constexpr ClientTraits following_client{.secure = false, .follows_private = true};
+
+TEST(ClientUrl, ParsesDefaultPortsPathsAndIpv6) {
+  EXPECT_EQ(parse_client_url("https://r1.example/")->address, "r1.example:443");
+  EXPECT_EQ(parse_client_url("http://[fd00::1]")->address, "[fd00::1]:80");
+  EXPECT_EQ(parse_client_url("http://[fd00::1]:5000")->host, "[fd00::1]");
+  EXPECT_EQ(parse_client_url("http://r1.example:5000/registry/")->path, "/registry");
+  for (const char* bad : {"", "ftp://r1.example", "http://", "http://:5000", "http://[::1", "r1.example"}) {
+    EXPECT_FALSE(parse_client_url(bad)) << bad;
+  }
+}
+
+TEST(ClientUrl, EveryClientIsRedirectedToHostNamesAndPublicAddresses) {
+  for (const char* url : {"http://r1.example:5000", "https://r1.example", "http://localhost:5000", "http://8.8.8.8",
+                          "http://172.15.0.1", "http://1.2.3.4.example", "http://100.64.0.1", "http://[2001:db8::1]"}) {
+    EXPECT_TRUE(may_redirect_to(url, refusing_client)) << url;
+  }
+}
+
+TEST(ClientUrl, PrivateAddressesDependOnTheClient) {
+  for (const char* url : {"http://10.1.2.3", "http://192.168.1.1:80/", "https://172.16.0.1", "http://[fd00::1]:5000",
+                          "http://[::ffff:10.0.0.1]"}) {
+    EXPECT_TRUE(may_redirect_to(url, following_client)) << url;
+    EXPECT_FALSE(may_redirect_to(url, refusing_client)) << url;
+  }
+  for (const char* agent : {"containerd/1.6.20", "docker/27.1.1 go/go1.21", "skopeo/1.9.3", "oras-go"}) {
+    EXPECT_TRUE(follows_private_redirects(agent)) << agent;
+  }
+  for (const char* agent :
+       {"", "crane/v0.22.1 go-containerregistry/v0.22.1", "docker/1 go-containerregistry", "new/1"}) {
+    EXPECT_FALSE(follows_private_redirects(agent)) << agent;
+  }
+}
+
+TEST(ClientUrl, NoClientIsRedirectedToLocalAddressesOrFromTlsToPlainHttp) {
+  for (const char* url : {"http://127.0.0.1:5000", "http://[::1]:5000", "http://169.254.1.1", "http://0.0.0.0:5000",
+                          "http://[fe80::1]", "http://[fe80::1%25eth0]", "http://"}) {
+    EXPECT_FALSE(may_redirect_to(url, following_client)) << url;
+  }
+  EXPECT_TRUE(may_redirect_to("https://r1.example", {.secure = true, .follows_private = true}));
+  EXPECT_FALSE(may_redirect_to("http://r1.example", {.secure = true, .follows_private = true}));
+}
+
+TEST(ClientUrl, BalancingLimitsNameTheClientsAndUrls) {
+  const std::vector<std::string> named = {"https://r1.example", "https://r2.example"};
+  EXPECT_TRUE(balancing_limits(Route::redirect, named).empty());
+  EXPECT_EQ(balancing_limits(Route::proxy, named).size(), 1U);
+  const std::vector<std::string> mixed = {"http://127.0.0.1", "https://10.0.0.1", "http://r3.example"};
+  const auto limits = balancing_limits(Route::redirect, mixed);
+  ASSERT_EQ(limits.size(), 3U);
+  EXPECT_TRUE(limits[0].contains("all clients towards http://127.0.0.1:"));
+  EXPECT_TRUE(limits[1].contains("unknown clients towards https://10.0.0.1:"));
+  EXPECT_TRUE(limits[2].contains("TLS towards http://r3.example:"));
+}
+
+TEST(JudgeProbe, OnlyAnOlderVersionMayAnswerWithoutItsId) {
+  const io::NodeId id("n1");
+  const ProbeAnswer anonymous{.status = 200, .node = ""};
+  EXPECT_TRUE(judge_probe(anonymous, id, false).ready);
+  EXPECT_FALSE(judge_probe(anonymous, id, true).ready);
+  EXPECT_FALSE(judge_probe(ProbeAnswer{.status = 200, .node = "n2"}, id, false).ready);
+}
+
+TEST(JudgeProbe, MemberThatIsNotReadyHasNoWrongUrl) {
+  const auto verdict = judge_probe(ProbeAnswer{.status = 503, .node = "n1"}, io::NodeId("n1"), true);
+  EXPECT_FALSE(verdict.ready);
+  EXPECT_EQ(verdict.failure, "");
+}
+
+}  // namespace
+}  // namespace hansa::cluster
