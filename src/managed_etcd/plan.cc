@@ -75,13 +75,15 @@ bool is_orphaned(const ClusterState& cluster, const Voter& voter) {
 }
 
 // Returns true if a live node has the address of the dead node `owner` or of its voter. The other members reached that
-// node there when it joined, so the voter is not about to return.
+// node there when it joined, so the voter is not about to return. Only a pending registration counts, because that of
+// a running voter keeps its old address after a move.
 bool has_successor(const ClusterState& cluster, const VoterNode& owner, const Voter& voter) {
   return std::ranges::any_of(cluster.nodes, [&](const VoterNode& node) {
     if (!node.alive || !node.active) return false;
     const RegistrationEntry* registration = registration_of(cluster, node.id);
     return catalog::is_same_address(node.address, owner.address) ||
-           (registration != nullptr && catalog::is_same_address(registration->record.peer_url, voter.peer_url));
+           (registration != nullptr && registration->record.state == RegistrationState::requested &&
+            catalog::is_same_address(registration->record.peer_url, voter.peer_url));
   });
 }
 

@@ -301,6 +301,12 @@ TEST_F(VoterStepTest, ReplacementAtTheAddressOfADeadVoterTakesOverAtOnce) {
   cluster.voters[1].responding = false;
   EXPECT_EQ(step().kind, Kind::none) << "the others have no quorum";
   cluster.voters[1].responding = true;
+  cluster.registrations.back().record.peer_url = "https://spare:5380";
+  registration("a", RegistrationState::started);
+  cluster.registrations.back().record.peer_url = dead.peer_url;
+  EXPECT_EQ(step().kind, Kind::none) << "a voter that once had the address is not a replacement";
+  cluster.registrations.pop_back();
+  cluster.registrations.back().record.peer_url = dead.peer_url;
   ASSERT_EQ(step().kind, Kind::remove);
   EXPECT_EQ(step().member, dead.id);
   cluster.voters.pop_back();

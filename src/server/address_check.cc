@@ -117,10 +117,11 @@ io::Task<Result<bool>> AddressCheck::examine_until_decided() {
   const io::MonotonicTime began = ports_.clock.monotonic();
   int failed_probes = 0;
   while (true) {
-    const auto roster = co_await read_roster(query_);
+    const auto roster = co_await read_roster(query_, roster_failures_);
     if (!roster && roster.error().code == ErrorCode::cancelled) co_return roster.error();
     if (!roster) {
       etcd_error_ = roster.error().message;
+      ++roster_failures_;
       co_return false;
     }
     auto objection = co_await find_duplicate(*roster);
@@ -144,7 +145,8 @@ io::Task<Result<bool>> AddressCheck::examine_until_decided() {
 // The registration repeats this comparison atomically. Here it protects the local etcd and gives a prompt answer.
 io::Task<std::optional<AddressCheck::Objection>> AddressCheck::find_duplicate(const Roster& roster) {
   for (const auto& member : roster.others) {
-    const auto distinct = catalog::check_distinct(query_.addresses, member.id, member.addresses);
+    const auto distinct =
+        catalog::check_distinct(catalog::addresses_to_claim(query_.addresses, roster.own), member.id, member.addresses);
     if (distinct || !member.alive) continue;
     std::string error;
     co_await echo_at(ports_.peers, member.addresses.peer, io::NodeId(member.id), &error);
@@ -172,7 +174,8 @@ io::Task<std::optional<AddressCheck::Objection>> AddressCheck::find_unreachable(
   if (answers.unanswered.empty()) co_return std::nullopt;
   if (!answers.confirmed) co_return Objection{.kind = Objection::Kind::unanswered, .reason = answers.unanswered};
   // One faulty member must not prevent the join that may replace it.
-  ports_.log.warn("failed to reach one of the members", {{"error", answers.unanswered}});
+  ports_.log.warn("failed to reach a member; continuing because another member confirmed this node's addresses",
+                  {{"error", answers.unanswered}});
   co_return std::nullopt;
 }
 

@@ -70,6 +70,7 @@ class AddressCheck {
   std::vector<Target> targets_;
   std::vector<std::unique_ptr<http::Server>> listeners_;  // They answer on etcd's ports during the check.
   std::string etcd_error_;                                // Why etcd last failed to respond.
+  int roster_failures_ = 0;
 };
 
 }  // namespace hansa::server

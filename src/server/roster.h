@@ -19,6 +19,7 @@ struct RosterMember {
 
 struct Roster {
   std::vector<RosterMember> others;  // The other members that have not left.
+  catalog::NodeAddresses own;        // The addresses with which this node last started. Empty for a new node.
   // Whether this node is a member already and the cluster knows it by its configured addresses, including etcd's.
   bool unchanged = false;
 };
@@ -34,7 +35,8 @@ struct RosterQuery {
   meta::etcd::MaintenanceFactory maintenance;
 };
 
-// Tries each endpoint once, and fails with the last error if none has a quorum. `query` must outlive the task.
-io::Task<Result<Roster>> read_roster(const RosterQuery& query);
+// Tries each endpoint once, and fails with the last error if none has a quorum. The deadline of a request grows with
+// `earlier_failures`. `query` must outlive the task.
+io::Task<Result<Roster>> read_roster(const RosterQuery& query, int earlier_failures);
 
 }  // namespace hansa::server

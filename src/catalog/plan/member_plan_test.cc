@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "catalog/plan/addresses.h"
 #include "catalog/testing/fixture.h"
 
 namespace hansa::catalog {
@@ -159,6 +160,13 @@ TEST_F(Members, AddressOfALiveMemberIsRefused) {
   end_lease("n2");
   fixture.must(starting("n3", copy));
   EXPECT_EQ(fixture.refusal(starting("n2", first)), ErrorCode::conflict) << "its replacement is running";
+}
+
+TEST(MemberAddresses, RestartMayKeepASharedClientUrlButNotASharedPeerAddress) {
+  const NodeAddresses own{"https://balancer", "n2:5001"};
+  EXPECT_TRUE(check_distinct(addresses_to_claim(own, own), "n3", {own.client, "n3:5001"}));
+  EXPECT_FALSE(check_distinct(addresses_to_claim(own, {}), "n3", {own.client, "n3:5001"}));
+  EXPECT_FALSE(check_distinct(addresses_to_claim(own, own), "n3", own));
 }
 
 TEST_F(Members, LiveMemberLeavesOnlyWithItsConsentToThisDrain) {

@@ -88,10 +88,12 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
   if (before && before->record.state == NodeState::draining) record.state = before->record.state;
   Draft draft(planning.operation);
   draft.same(keys::node(id), before ? before->mod : 0).put(keys::node(id), encode(record));
-  HANSA_CHECK(claim_addresses(planning, id, node.addresses, draft));
+  const NodeAddresses previous = before ? before->record.addresses : NodeAddresses{};
+  HANSA_CHECK(claim_addresses(planning, id, addresses_to_claim(node.addresses, previous), draft));
   AliveRecord first;
   first.operation = planning.operation;
   first.boot = node.boot;
+  if (record.state == NodeState::draining) first.may_leave_at = 0;  // This process has not consented to leave yet.
   draft.same(keys::alive(id), 0).put(keys::alive(id), encode(first), lease);
   // A node that left, or has a new disk, returns as a new member, so its old watermark is invalid.
   if (!before || before->record.disk != node.disk || before->record.state == NodeState::gone) {
