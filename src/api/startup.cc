@@ -43,7 +43,7 @@ io::Task<http::Response> Startup::handle_early(http::Request& request) {
   const std::string_view path = request.path();
   const auto is_check = [path](std::string_view name) { return path.ends_with(name) && !path.contains("/v2/"); };
   http::Response response;
-  if (is_check("/livez")) {
+  if (is_check("/livez") || path == "/") {
     response = probe_response(200, "ok");
   } else if (is_check("/readyz") || is_check("/startupz")) {
     response = probe_response(503, explanation() + "\n");

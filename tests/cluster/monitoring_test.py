@@ -207,7 +207,8 @@ class SingleNode(ht.TestCase):
         server = self.server(root=layout.parent, ready=False)
         url = f'http://127.0.0.1:{server.port}'
         ht.wait_for(lambda: b'importing' in ct.tool.get(url + '/readyz')[1], ht.START_SECONDS, 'the import has begun')
-        self.assertEqual([ct.tool.get(url + path)[0] for path in ('/livez', '/readyz', '/startupz')], [200, 503, 503])
+        self.assertEqual([ct.tool.get(url + path)[0] for path in ('/', '/livez', '/readyz', '/startupz')],
+                         [200, 200, 503, 503])
         status = ht.run(ht.BINARY, 'cluster', 'status', server.config_file, check=False)
         self.assertEqual(status.returncode, DOWN)
         self.assertRegex(status.stdout, '^down: .*importing')

@@ -107,6 +107,15 @@ class Rules(ht.TestCase):
             self.assertEqual(self.status('HEAD', path, 'alice'), 404, path)
             self.assertEqual(self.status('GET', path, 'alice', {'Range': 'bytes=0-5'}), 404, path)
 
+    def test_a_read_from_a_browser_never_hydrates(self):
+        if self.program == ZOT:
+            return  # This is a deliberate difference from zot.
+        server = self.start({'**': WRITE}, storage={'hydrateBlobOnRead': True})
+        path = 'other/blobs/' + server.push_blob('source', b'bytes', 'root')
+        for headers in [{'Sec-Fetch-Site': 'cross-site'}, {'Origin': 'https://a.example'}, {'User-Agent': 'Mozilla/5.0'}]:
+            self.assertEqual(self.status('HEAD', path, 'alice', headers), 404, headers)
+        self.assertEqual(self.status('HEAD', path, 'alice'), 200)
+
     def test_hydration_is_off_until_a_reload_enables_it(self):
         path = 'other/blobs/' + self.start({'**': WRITE}).push_blob('source', b'bytes', 'root')
         self.assertEqual(self.status('HEAD', path, 'alice'), 404)

@@ -155,6 +155,11 @@ http::Response redirect(const Call& call, const registry::BlobRedirect& to, cons
 // Returns whether a read that failed with `error` should mount the blob from any repository that the client may read,
 // and then try again (storage.hydrateBlobOnRead).
 bool should_hydrate(const Call& call, const Error& error) {
+  // Any web page can make a browser send a GET or HEAD with the user's credentials, so a browser's read must not write.
+  const auto& headers = call.request.headers;
+  if (headers.get("Sec-Fetch-Site") || headers.get("Origin") ||
+      headers.get("User-Agent").value_or("").starts_with("Mozilla/"))
+    return false;
   const auto& enabled = call.services.hydrate_blobs;
   return error.code == ErrorCode::not_found && enabled && enabled() &&
          call.access.may(auth::Action::create, call.repository);
