@@ -68,7 +68,7 @@ Examples:
   hansa import --remove-originals config.json)";
 
 inline constexpr const char* mirrors_help =
-    R"(A client with this file needs no load balancer and fails over between members by itself.
+    R"(A client that uses the generated configuration needs no load balancer, because it fails over by itself.
 The first line of the output shows where to install the file.
 
 Examples:
@@ -87,7 +87,7 @@ Example: create a cluster
 
 inline constexpr const char* init_help =
     R"(Creates a certificate authority, starts etcd and prints the join URL on standard output.
-The images of a single node in the same data directory become the cluster's images.
+If the data directory holds a single-node registry, the cluster keeps its images.
 Stop the server first. A cluster with an external etcd does not need this command.
 
 Example:
@@ -137,7 +137,8 @@ Example:
   hansa serve --join URL config.json   On the new machine)";
 
 inline constexpr const char* clear_alarm_help =
-    R"(While the alarm is raised, garbage collection deletes no blobs. Clear it only after you have
+    R"(The alarm is raised when the metadata was rolled back, is corrupt, or was written by another program.
+While the alarm is raised, garbage collection deletes no blobs. Clear it only after you have
 checked that the metadata is correct. `hansa cluster status` shows the cause.
 
 Example:

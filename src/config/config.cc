@@ -61,7 +61,9 @@ Storage read_storage(const Reader& in, Problems& problems) {
                                                          {"storage.retention.delay", out.retention.delay}};
   for (const auto& [key, grace] : graces) {
     if (out.gc && in.has(key) && grace >= io::Duration::zero() && grace < maintenance::smallest_grace) {
-      problems.warn(key, "is raised to " + format_duration(maintenance::smallest_grace));
+      problems.warn(key,
+                    "is raised to " + format_duration(maintenance::smallest_grace) +
+                        "; with so short a delay, parts of an image can be collected while its push is still running");
     }
   }
   // Without this, the node would take a delay of zero to mean gcDelay.

@@ -45,7 +45,7 @@ Result<bool> ManagedEtcd::adopt_data_if_only_voter() {
   marker->disk = options_.disk;
   HANSA_CHECK(write_marker(ports_.disk, options_.etcd.data_dir, *marker));
   ports_.log.warn(
-      "keeping etcd data that was created under an earlier identity of this disk, because this node is the only voter");
+      "the disk id changed after its etcd data was created; keeping the data because this node is the only voter");
   return true;
 }
 
@@ -97,9 +97,8 @@ Result<void> ManagedEtcd::open() {
     } else {
       // This etcd has no data that belongs to this disk and cluster, so it must not vote.
       ports_.log.warn(
-          "stopping an etcd process left over from an earlier setup of this node (it never finished joining, its data "
-          "was removed, or "
-          "the disk or cluster identity changed); the node will register as a new voter",
+          "stopping an etcd process left over from an earlier setup of this node; the node will register as a new "
+          "voter",
           {{"pid", *pid}});
     }
     HANSA_CHECK(process_.stop(std::chrono::seconds(5)));

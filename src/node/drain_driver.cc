@@ -51,7 +51,7 @@ void DrainDriver::advance(catalog::Revision revision, std::set<std::string> rema
     }
     return;
   }
-  if (count > 0) ports_.log.warn("stopped waiting for uploads before leaving", {{"count", count}});
+  if (count > 0) ports_.log.warn("timed out waiting for uploads; leaving the cluster anyway", {{"count", count}});
   may_leave_at_ = revision;
 }
 

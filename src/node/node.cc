@@ -269,7 +269,7 @@ io::Task<void> RealNode::check_files() {
     if (report && report->unlisted == 0) {
       ports_.log.info(
           "verified all blobs in the data directory",
-          {{"blobs", report->checked}, {"corrupt", report->corrupt.size()}, {"count", report->unreadable.size()}});
+          {{"blobs", report->checked}, {"corrupt", report->corrupt.size()}, {"unreadable", report->unreadable.size()}});
       identity_.unchecked = false;
       blobs_->mark_all_verified();
       check_files_ = false;

@@ -61,7 +61,8 @@ io::Task<Result<std::string>> ViewFetch::fetch(std::unique_ptr<meta::sqlite::Rea
       log_.info("copied the view of the metadata from a peer", {{"peer", peer.id.value()}});
       co_return path;
     }
-    log_.debug("failed to copy the view from a peer", {{"peer", peer.id.value()}, {"error", copied.error().message}});
+    log_.debug("failed to copy the metadata view from a peer",
+               {{"peer", peer.id.value()}, {"error", copied.error().message}});
     if (copied.error().code == ErrorCode::cancelled) co_return std::move(copied).error();
   }
   co_return no_peer_error();

@@ -170,7 +170,7 @@ io::Task<Result<void>> Replicator::do_mid_scan_work() {
   if (!result && result.error().code == ErrorCode::cancelled) co_return result;
   // The scan continues after a failure, because it needs only the local view.
   if (!result)
-    ports_.log.warn("failed to remove lost blobs from the replication watermark; retrying",
+    ports_.log.warn("failed to report this node's lost blobs to the cluster; retrying",
                     {{"error", result.error().message}});
   HANSA_CO_CHECK(co_await process_feed());
   start_backfills();

@@ -83,7 +83,8 @@ io::Task<Result<void>> GarbageCollector::collect() {
   const bool may_sweep = co_await io::blocking(io::Pool::maintenance, std::move(check));
   if (!may_sweep) {
     deps_.log.warn(
-        "skipped removing blob files because the metadata store has an alarm or the data directory is not in place");
+        "skipped removing blob files because the metadata store has an alarm or the data directory was replaced while "
+        "in use");
     co_return records;
   }
   HANSA_CO_CHECK(co_await sweep_blob_files());

@@ -28,7 +28,7 @@ io::Task<Result<RestoreReport>> GcRestore::restore(std::optional<oci::Repository
   deps_.log.info("restored garbage-collected content", {{"manifests", report.manifests},
                                                         {"tags", report.tags},
                                                         {"files", report.files},
-                                                        {"impossible", report.impossible}});
+                                                        {"unrecoverable", report.impossible}});
   co_return report;
 }
 

@@ -22,7 +22,8 @@ io::Task<void> PullRenewer::run() {
     auto renewed = co_await renew_due();
     if (renewed) continue;
     if (renewed.error().code == ErrorCode::cancelled) co_return;
-    deps_.log.debug("failed to renew pulled manifests; retrying", {{"error", renewed.error().message}});
+    deps_.log.debug("failed to protect recently pulled manifests from garbage collection; retrying",
+                    {{"error", renewed.error().message}});
   }
 }
 

@@ -41,12 +41,12 @@ io::Task<void> Scrubber::run() {
       deps_.log.warn("failed to finish the periodic scrub", {{"error", report.error().message}});
       continue;
     }
-    deps_.log.info("finished the periodic scrub", {{"count", report->checked},
+    deps_.log.info("finished the periodic scrub", {{"blobs", report->checked},
                                                    {"bytes", report->checked_bytes},
                                                    {"corrupt", report->corrupt.size()},
                                                    {"unreadable", report->unreadable.size()},
                                                    {"missing", report->missing},
-                                                   {"unlisted", report->unlisted}});
+                                                   {"listing_errors", report->unlisted}});
   }
 }
 

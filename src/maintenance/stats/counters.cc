@@ -139,7 +139,7 @@ io::Task<void> Counters::fold_loop() {
     wait = folded && *folded ? fold_interval : idle_fold_interval;
     if (folded) continue;
     if (folded.error().code == ErrorCode::cancelled) co_return;
-    ports_.log.debug("failed to fold pull counts into repository statistics; retrying",
+    ports_.log.debug("failed to merge pull counts into repository statistics; retrying",
                      {{"error", folded.error().message}});
   }
 }

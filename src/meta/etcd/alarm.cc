@@ -40,7 +40,8 @@ Result<void> EtcdStore::load_alarm() {
   // The power failed after the file was created but before its content was synced. Assume the most severe alarm.
   if (alarm.empty() || alarm.front() == '\0') alarm = "rewound";
   raise_alarm(alarm,
-              "an alarm from before this start is still active; no blob data is deleted until the alarm is cleared");
+              "a metadata alarm that was raised before the restart is still active; no blob data is deleted until the "
+              "alarm is cleared");
   const MutexLock guard(health_mutex_);
   persisted_alarm_ = alarm;
   return {};

@@ -246,7 +246,7 @@ io::Task<Result<void>> EtcdStore::load() {
   if (std::exchange(ask_peers_, false)) {
     auto copied = co_await load_from_peer();
     if (!copied)
-      log_.info("failed to copy the view from a peer; loading it from etcd instead",
+      log_.info("failed to copy the metadata view from a peer; loading it from etcd instead",
                 {{"error", copied.error().message}});
     if (copied) loaded = *std::move(copied);
   }
