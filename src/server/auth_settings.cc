@@ -17,9 +17,8 @@ Result<auth::Htpasswd> read_htpasswd(const std::string& path) {
   std::ostringstream text;
   if (stream.is_open() && stream.peek() != std::ifstream::traits_type::eof()) text << stream.rdbuf();
   if (!stream.is_open() || stream.bad() || text.str().size() > max_htpasswd) {
-    return make_error(
-        ErrorCode::io, Subject::config,
-        "http.auth.htpasswd.path: cannot read " + path + "; check that the file exists and is readable");
+    return make_error(ErrorCode::io, Subject::config,
+                      "http.auth.htpasswd.path: cannot read " + path + "; check that the file exists and is readable");
   }
   return auth::Htpasswd::parse(text.str());
 }
