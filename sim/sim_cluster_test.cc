@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include "node/identity.h"
@@ -376,6 +377,13 @@ TEST_F(SimClusterTest, EveryMemberDetectsCommitsLostByAVoter) {
   EXPECT_EQ(push(0, "kept"), "pushed");
   world.run_for(5s);
   EXPECT_EQ(push(1, "lost"), "pushed");
+  // Only a member that has applied the commit can notice its loss.
+  const auto all_applied = [&] {
+    return std::ranges::all_of(std::views::iota(std::size_t{0}, cluster.size()), [&](std::size_t i) {
+      return cluster.node(i)->catalog().snapshot()->revision() == cluster.etcd().state().revision;
+    });
+  };
+  ASSERT_TRUE(world.run_until(all_applied, 1s));
   cluster.etcd().lose_last(1);
   world.run_for(10s);
   EXPECT_EQ(alarms(), std::set<std::string>{"rewound"});
