@@ -9,8 +9,8 @@
 
 namespace hansa::catalog {
 
-// A node compares and writes this key when it registers its addresses, so concurrent registrations conflict. It
-// prevents two nodes from registering the same address concurrently.
+// A node compares and writes this key when it registers its addresses, so that two nodes cannot register the same
+// address concurrently.
 inline constexpr std::string_view address_guard = "addresses";
 
 // Returns true if `a` and `b` are the same non-empty URL or host:port. Ignores case, trailing slashes and a port that
