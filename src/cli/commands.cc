@@ -17,6 +17,7 @@
 #include "cli/help.h"
 #include "config/check.h"
 #include "config/key_table.h"
+#include "importer/archive.h"
 #include "importer/import.h"
 #include "importer/originals.h"
 #include "io/asio/event_loops.h"
@@ -338,6 +339,14 @@ int import_command(const ImportArguments& arguments) {
                                   .copy = arguments.copy,
                                   .overwrite = arguments.overwrite,
                                   .in_place = in_place};
+  std::optional<importer::UnpackedArchive> archive;
+  if (std::error_code ignored; std::filesystem::is_regular_file(source, ignored)) {
+    std::fprintf(stderr, "hansa: unpacking %s\n", source.c_str());
+    if (auto unpacked = archive.emplace(config->storage.root).unpack(source); !unpacked) return fail(unpacked.error());
+    const std::string name = std::filesystem::path(source).filename();
+    if (options.repository.empty()) options.repository = name.substr(0, name.find(".tar"));
+    options.source = archive->directory();
+  }
   if (in_place) {
     const auto first = importer::begin_import(source, offline.node().status().repositories > 0);
     if (!first) return fail(first.error());

@@ -65,6 +65,7 @@ and the originals are not changed.
 Examples:
   hansa import /var/lib/zot config.json
   hansa import ./image --root /var/lib/hansa --name team/app
+  hansa import export.tar config.json --name team/app
   hansa import --remove-originals config.json)";
 
 inline constexpr const char* mirrors_help =

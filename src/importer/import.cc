@@ -125,13 +125,9 @@ bool is_registry_storage(const fs::path& layout, const std::string& source) {
 // Fails with advice if `source` is an export in a form that the importer does not read.
 Result<void> require_readable_format(const std::string& source) {
   std::error_code ignored;
-  if (fs::is_regular_file(source, ignored)) {
-    return make_error(ErrorCode::unsupported, Subject::file,
-                      source + ": archives cannot be imported directly; unpack it (mkdir DIR && tar -xf " + source +
-                          " -C DIR) and import DIR with --copy");
-  }
   if (!fs::is_directory(source, ignored)) {
-    return make_error(ErrorCode::not_found, Subject::file, source + ": the directory to import does not exist");
+    return make_error(ErrorCode::not_found, Subject::file,
+                      source + ": the directory or archive to import does not exist");
   }
   if (is_layout(source) || is_zot_root(source) || !fs::is_regular_file(source + "/manifest.json", ignored)) return {};
   return make_error(ErrorCode::unsupported, Subject::file,

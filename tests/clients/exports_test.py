@@ -3,6 +3,7 @@ import json
 import os
 import shutil
 import subprocess
+import tarfile
 import tempfile
 
 import pytest
@@ -28,20 +29,15 @@ class Exports(ht.TestCase):
         return ht.run(ht.BINARY, 'import', self.directory / source, '--root', self.directory / 'root', '--copy',
                       check=False)
 
-    def unpack(self, archive, into):
-        """Follows the advice that the import of an archive gives."""
-        self.assertIn(f'tar -xf {self.directory / archive}', self.run_import(archive).stderr)
-        (self.directory / into).mkdir()
-        self.run_tool('tar', '-xf', archive, '-C', into)
-
     def check_tags(self, expected):
-        """Imports each directory in `expected`, and compares its tags. Returns the server."""
+        """Imports each directory or archive in `expected`, and compares its tags. Returns the server."""
         for source in expected:
             done = self.run_import(source)
             self.assertEqual(done.returncode, 0, done.stderr)
         server = self.server(root=self.directory / 'root')
-        self.assertEqual({source: json.loads(server.request('GET', f'/v2/{source}/tags/list').body)['tags']
-                          for source in expected}, expected)
+        for source, tags in expected.items():
+            listed = server.request('GET', f'/v2/{source.split(".")[0]}/tags/list')
+            self.assertEqual(json.loads(listed.body)['tags'], tags, source)
         return server
 
     def test_skopeo_and_oras(self):
@@ -54,6 +50,17 @@ class Exports(ht.TestCase):
         server = self.check_tags({'named': ['1.0'], 'unnamed': ['imported-' + self.image[7:19]], 'oras': ['2.0']})
         self.assertEqual(len(json.loads(server.request('GET', f'/v2/oras/referrers/{self.image}').body)['manifests']), 1)
 
+    def test_only_the_layout_files_of_an_archive_are_unpacked(self):
+        with tarfile.open(self.directory / 'packed.tar.gz', 'w:gz') as archive:
+            archive.add(self.directory / 'source', '.')
+            archive.addfile(tarfile.TarInfo('../unrelated'))
+        whole = (self.directory / 'packed.tar.gz').read_bytes()
+        (self.directory / 'cut.tar.gz').write_bytes(whole[:len(whole) // 2])
+        self.assertIn('failed to read the tar archive', self.run_import('cut.tar.gz').stderr)
+        server = self.check_tags({'packed.tar.gz': ['v1']})
+        self.assertEqual(server.request('GET', '/v2/packed/manifests/v1').status, 200)
+        self.assertFalse({'unrelated', '.import-archive'} & set(os.listdir(self.directory / 'root')))
+
     def test_podman_save(self):
         state = tempfile.mkdtemp(prefix='hansa-')  # podman limits the length of its runroot
         self.addCleanup(shutil.rmtree, state, ignore_errors=True)
@@ -63,11 +70,9 @@ class Exports(ht.TestCase):
         self.run_tool(*podman, 'tag', self.run_tool(*podman, 'pull', '-q', 'oci:source:v1'), name)
         self.run_tool(*podman, 'save', '--format', 'oci-dir', '-o', 'saved', name)
         self.run_tool(*podman, 'save', '--format', 'oci-archive', '-o', 'oci.tar', name)
-        self.unpack('oci.tar', 'unpacked')
         self.run_tool(*podman, 'save', '-o', 'docker.tar', name)
-        self.unpack('docker.tar', 'docker')
-        self.assertIn('--format oci-dir', self.run_import('docker').stderr)
-        self.check_tags({'saved': ['1.0'], 'unpacked': ['1.0']})
+        self.assertIn('--format oci-archive', self.run_import('docker.tar').stderr)
+        self.check_tags({'saved': ['1.0'], 'oci.tar': ['1.0']})
 
     def test_containerd_export_of_one_platform(self):
         if os.geteuid() != 0:
@@ -89,8 +94,7 @@ class Exports(ht.TestCase):
         ht.wait_for(socket.exists, 60, 'containerd listens')
         name, platform = f'127.0.0.1:{upstream.port}/app:1.0', ('--platform', 'linux/amd64')
         self.run_tool('ctr', '--address', socket, 'content', 'fetch', '--plain-http', *platform, name)
-        self.run_tool('ctr', '--address', socket, 'images', 'export', *platform, 'export.tar', name)
-        self.unpack('export.tar', 'exported')
-        server = self.check_tags({'exported': ['1.0']})
+        self.run_tool('ctr', '--address', socket, 'images', 'export', *platform, 'exported.tar', name)
+        server = self.check_tags({'exported.tar': ['1.0']})
         self.assertEqual([server.request('GET', f'/v2/exported/manifests/{child["digest"]}').status for child in children],
                          [200, 404])
