@@ -2,13 +2,13 @@
 import json
 import os
 import shutil
-import subprocess
 import tarfile
 import tempfile
 
 import pytest
 
 import hansa_testing as ht
+import real_clients
 
 pytestmark = pytest.mark.release_only
 
@@ -85,13 +85,8 @@ class Exports(ht.TestCase):
                             | {'platform': {'os': 'linux', 'architecture': architecture}})
         upstream.push_manifest('app', '1.0', {'schemaVersion': 2, 'mediaType': ht.OCI_INDEX, 'manifests': children},
                                ht.OCI_INDEX)
-        socket, config = self.directory / 'containerd.sock', self.directory / 'containerd.toml'
-        config.write_text('version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]\n')
-        daemon = subprocess.Popen([tool('containerd'), '--config', config, '--address', socket, '--root',
-                                   self.directory / 'lib', '--state', self.directory / 'run'], stderr=subprocess.DEVNULL)
-        self.addCleanup(daemon.wait, 60)
-        self.addCleanup(daemon.terminate)
-        ht.wait_for(socket.exists, 60, 'containerd listens')
+        (self.directory / 'containerd').mkdir()
+        socket = self.enterContext(real_clients.containerd(self.directory / 'containerd'))
         name, platform = f'127.0.0.1:{upstream.port}/app:1.0', ('--platform', 'linux/amd64')
         self.run_tool('ctr', '--address', socket, 'content', 'fetch', '--plain-http', *platform, name)
         self.run_tool('ctr', '--address', socket, 'images', 'export', *platform, 'exported.tar', name)

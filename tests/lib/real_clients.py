@@ -34,7 +34,9 @@ content_sharing_policy = "isolated"
     with (directory / 'containerd.log').open('wb') as log:
         process = subprocess.Popen(['containerd', '--config', config], stdout=log, stderr=log)
         try:
-            ht.run('ctr', '--address', address, '--connect-timeout', f'{CONTAINERD_SECONDS}s', 'version')
+            # ctr does not retry if the socket exists but is not listening yet.
+            ht.wait_for(lambda: ht.run('ctr', '--address', address, 'version', check=False).returncode == 0,
+                        CONTAINERD_SECONDS, 'containerd responds')
             yield address
         finally:
             process.terminate()
