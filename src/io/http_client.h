@@ -1,40 +1,73 @@
-// The interface for requests to servers outside the cluster, such as upstream registries, S3, OIDC providers and
-// webhooks. The simulator implements it with scripted responses. The production implementation is planned on libcurl's
-// multi interface. Deadlines and cancellation come from the task's context.
+// The interface for requests to servers outside the cluster, such as object stores, DynamoDB and upstream registries.
+// The production implementation uses libcurl (http/curl/). The simulator answers from a script. Deadlines and
+// cancellation come from the task's context.
 //
-// Thread safety: call from an executor's thread.
+// The client sends each request once and never follows a redirect, because only the caller knows whether a request may
+// be repeated and which credentials another host may see. For retries, see io/http_retry.h.
+//
+// Thread safety: call from any executor's thread. Read the body of a response on the executor that sent the request.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/result.h"
 #include "io/byte_source.h"
 #include "io/task.h"
+#include "io/time.h"
 
 namespace hansa::io {
 
+using HttpHeaders = std::vector<std::pair<std::string, std::string>>;
+
+// Returns the first value of the header `name`, ignoring the case of names. The result points into `headers`.
+std::optional<std::string_view> find_header(const HttpHeaders& headers, std::string_view name);
+
+// The TLS settings for one server. All files are PEM.
+struct HttpTls {
+  std::vector<std::string> ca_files;  // Trusted in addition to the system's authorities.
+  std::string certificate_file;       // The client certificate, or empty.
+  std::string key_file;
+  bool verify = true;  // False accepts any server certificate.
+  bool operator==(const HttpTls&) const = default;
+};
+
+inline constexpr Duration default_connect_timeout = std::chrono::seconds(5);
+inline constexpr Duration default_idle_timeout = std::chrono::seconds(30);
+
 struct HttpExchange {
   std::string method = "GET";
-  std::string url;
-  std::vector<std::pair<std::string, std::string>> headers;
+  std::string url;  // http or https. The path and the query are sent exactly as they are written.
+  HttpHeaders headers;
   std::shared_ptr<ByteSource> body;  // Null if there is no body.
   std::uint64_t body_size = 0;
+  HttpTls tls = {};
+  Duration connect_timeout = default_connect_timeout;
+  // The longest time without progress while the client waits for the server. Time that the caller spends before it
+  // supplies or reads bytes does not count.
+  Duration idle_timeout = default_idle_timeout;
+  bool use_proxy = true;  // False ignores HTTP_PROXY and HTTPS_PROXY, as link-local metadata services require.
 };
 
 struct HttpAnswer {
   int status = 0;
-  std::vector<std::pair<std::string, std::string>> headers;
-  std::shared_ptr<ByteSource> body;  // Dropping it before the end closes the connection.
+  HttpHeaders headers;
+  std::shared_ptr<ByteSource> body;  // Never null. Dropping it before the end closes the connection.
 };
 
 class HttpClient {
  public:
   virtual ~HttpClient() = default;
-  // Returns the response, whatever its status, once the headers have arrived. Fails only on transport errors.
+  // Returns the response, whatever its status, once the headers have arrived. Fails with
+  // - ErrorCode::unavailable if no connection was made, so that the server has not seen the request,
+  // - ErrorCode::denied if the TLS handshake failed because of a certificate,
+  // - ErrorCode::invalid if the URL, a header or a TLS file is unusable,
+  // - ErrorCode::disconnected, timeout or cancelled, after which the server may or may not act on the request.
   virtual Task<Result<HttpAnswer>> send(HttpExchange request) = 0;
 };
 

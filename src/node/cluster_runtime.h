@@ -37,7 +37,7 @@ class ClusterRuntime {
   struct Parts {
     Ports& ports;
     const Options& options;
-    meta::etcd::Store& store;
+    meta::ReplicatedStore& store;
     catalog::Catalog& catalog;
     const Identity& identity;
     std::function<io::Task<Result<std::uint64_t>>()> next_watermark_number;  // See Replicator::Ports.

@@ -158,16 +158,16 @@ struct Status {
   std::uint64_t corrupt_blobs = 0;
   std::uint64_t missing_blobs = 0;  // Referenced blobs without a file, as of the last scrub of a single node.
   std::uint64_t scrubbed_bytes = 0;
-  io::Duration since_scrub{};                       // Time since the last scrub ended, or since the start if none has.
-  std::uint64_t disk_total = 0;                     // In bytes.
-  std::uint64_t disk_available = 0;                 // In bytes.
-  std::optional<meta::etcd::StoreHealth> metadata;  // Set on cluster members.
-  std::uint64_t view_differences = 0;               // Differences found between this node's view and a peer's.
-  std::uint64_t members = 1;                        // Members that have not left, including this one.
-  std::uint64_t members_alive = 1;                  // See cluster::is_alive().
-  std::uint64_t redirects = 0;                      // Clients redirected to other members.
-  cluster::ReplicationProgress repair;              // Meaningful on cluster members.
-  std::uint64_t fetched_blobs = 0;                  // Blobs fetched from other members.
+  io::Duration since_scrub{};                 // Time since the last scrub ended, or since the start if none has.
+  std::uint64_t disk_total = 0;               // In bytes.
+  std::uint64_t disk_available = 0;           // In bytes.
+  std::optional<meta::StoreHealth> metadata;  // Set on cluster members.
+  std::uint64_t view_differences = 0;         // Differences found between this node's view and a peer's.
+  std::uint64_t members = 1;                  // Members that have not left, including this one.
+  std::uint64_t members_alive = 1;            // See cluster::is_alive().
+  std::uint64_t redirects = 0;                // Clients redirected to other members.
+  cluster::ReplicationProgress repair;        // Meaningful on cluster members.
+  std::uint64_t fetched_blobs = 0;            // Blobs fetched from other members.
   std::uint64_t fetched_bytes = 0;
 };
 

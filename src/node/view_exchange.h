@@ -23,7 +23,7 @@
 #include "cluster/peer_dispatch.h"
 #include "io/disk.h"
 #include "io/random.h"
-#include "meta/etcd/store.h"
+#include "meta/replica/replicated_store.h"
 
 namespace hansa::node {
 

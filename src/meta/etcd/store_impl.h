@@ -12,11 +12,11 @@
 #include "io/log_rate_limiter.h"
 #include "io/scope.h"
 #include "io/wait.h"
-#include "meta/etcd/barrier_queue.h"
 #include "meta/etcd/endpoints.h"
 #include "meta/etcd/rules.h"
 #include "meta/etcd/store.h"
 #include "meta/feed.h"
+#include "meta/replica/barrier_queue.h"
 #include "meta/sqlite/replica.h"
 
 namespace hansa::meta::etcd {

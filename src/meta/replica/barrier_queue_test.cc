@@ -1,5 +1,5 @@
 // Tests that each barrier waiter is resumed once, in order, on its own executor.
-#include "meta/etcd/barrier_queue.h"
+#include "meta/replica/barrier_queue.h"
 
 #include <gtest/gtest.h>
 
@@ -14,7 +14,7 @@
 #include "io/wait.h"
 #include "sim/ports/world.h"
 
-namespace hansa::meta::etcd {
+namespace hansa::meta {
 namespace {
 
 using namespace std::chrono_literals;
@@ -189,4 +189,4 @@ TEST(BarrierQueueThreads, EveryWaitOfTwoLoopsEndsWhileAThirdThreadAnswersAndExpi
 }
 
 }  // namespace
-}  // namespace hansa::meta::etcd
+}  // namespace hansa::meta

@@ -18,7 +18,7 @@
 #include "io/task.h"
 #include "meta/store.h"
 
-namespace hansa::meta::etcd {
+namespace hansa::meta {
 
 class BarrierQueue {
  public:
@@ -108,4 +108,4 @@ class BarrierQueue {
   std::optional<Answer> end_ HANSA_GUARDED_BY(mutex_);
 };
 
-}  // namespace hansa::meta::etcd
+}  // namespace hansa::meta

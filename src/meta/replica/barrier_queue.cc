@@ -1,9 +1,9 @@
-#include "meta/etcd/barrier_queue.h"
+#include "meta/replica/barrier_queue.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace hansa::meta::etcd {
+namespace hansa::meta {
 namespace {
 
 // Limits the waiters that one post resumes, so that other work on the executor is not starved.
@@ -133,4 +133,4 @@ void BarrierQueue::resume(const Batches& batches) {
   }
 }
 
-}  // namespace hansa::meta::etcd
+}  // namespace hansa::meta
