@@ -105,6 +105,15 @@ HANSA_MUTANT(unknown_fields_dropped, "sim --cluster", 1000,
 HANSA_MUTANT(abandoned_upload_kept, "sim --memory", 3,
              "P11: An abandoned upload never expires, so it keeps its memory and its file for as long as the node "
              "runs.")
+HANSA_MUTANT(trim_point_not_checked, "sim --bucket", 1000,
+             "P1, P3: A node uses the result of an append or a read without checking for a newer trim point, so a "
+             "paused node commits into a deleted slot that no other node reads.")
+HANSA_MUTANT(duplicate_batch_applied, "sim --bucket", 1000,
+             "P3, P8: A second copy of a batch is evaluated again, so its sender sees a conflict for a commit that "
+             "succeeded, plans it again and undoes a later write.")
+HANSA_MUTANT(object_reference_unguarded, "sim --bucket", 1000,
+             "P1, P5: An upload relies on an existing object record without guarding it, so the sweeper can remove "
+             "the object of a blob that was just acknowledged.")
 HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
              "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "
              "cluster loses updates and parts of images, and the nemesis checkers must report that.")

@@ -25,11 +25,11 @@ using Revision = std::uint64_t;  // Revision 0 precedes all commits. In a Compar
 
 inline constexpr std::string_view head_key = "head";
 
-// Limits of one commit. They come from etcd and apply to every store, so that a single node and a cluster run the same
-// plans.
+// Limits of one commit. The counts come from etcd and the size from DynamoDB. They apply to every store, so that all
+// deployments run the same plans.
 inline constexpr std::size_t max_compares = 120;
 inline constexpr std::size_t max_writes = 120;
-inline constexpr std::size_t max_commit_bytes = 512 * 1024;
+inline constexpr std::size_t max_commit_bytes = 380 * 1024;
 inline constexpr std::size_t max_key_bytes = 1024;
 
 struct KeyValue {
