@@ -20,7 +20,7 @@ const unsigned char* bytes_of(std::string_view text) {
 
 // Returns a prototype context for callers to duplicate. It is created once, because OpenSSL 3 looks up algorithms by
 // name, which costs more than computing the MAC.
-const EVP_MAC_CTX* hmac_sha256() {
+const EVP_MAC_CTX* hmac_prototype() {
   static const EVP_MAC_CTX* const pattern = [] {
     EVP_MAC* hmac = EVP_MAC_fetch(nullptr, "HMAC", nullptr);
     EVP_MAC_CTX* context = hmac == nullptr ? nullptr : EVP_MAC_CTX_new(hmac);
@@ -37,8 +37,8 @@ const EVP_MAC_CTX* hmac_sha256() {
 
 }  // namespace
 
-std::string hmac_sha256_hex(std::string_view key, std::string_view message) {
-  const std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)> context(EVP_MAC_CTX_dup(hmac_sha256()),
+std::string hmac_sha256(std::string_view key, std::string_view message) {
+  const std::unique_ptr<EVP_MAC_CTX, decltype(&EVP_MAC_CTX_free)> context(EVP_MAC_CTX_dup(hmac_prototype()),
                                                                           EVP_MAC_CTX_free);
   std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
   std::size_t length = 0;
@@ -46,7 +46,11 @@ std::string hmac_sha256_hex(std::string_view key, std::string_view message) {
                     EVP_MAC_update(context.get(), bytes_of(message), message.size()) == 1 &&
                     EVP_MAC_final(context.get(), hash.data(), &length, hash.size()) == 1;
   HANSA_ASSERT(made, "HMAC-SHA256 of bytes in memory cannot fail");
-  return hex_encode({reinterpret_cast<const std::byte*>(hash.data()), length});
+  return {reinterpret_cast<const char*>(hash.data()), length};
+}
+
+std::string hmac_sha256_hex(std::string_view key, std::string_view message) {
+  return hex_encode(as_bytes(hmac_sha256(key, message)));
 }
 
 bool equal_in_constant_time(std::string_view a, std::string_view b) {

@@ -6,6 +6,8 @@
 
 namespace hansa::crypto {
 
+// Returns the raw 32-byte MAC.
+std::string hmac_sha256(std::string_view key, std::string_view message);
 // Returns the full 32-byte MAC as lower-case hexadecimal.
 std::string hmac_sha256_hex(std::string_view key, std::string_view message);
 
