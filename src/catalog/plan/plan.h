@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "catalog/query/snapshot.h"
+#include "catalog/records/object_records.h"
 #include "catalog/records/records.h"
 #include "io/time.h"
 #include "meta/store.h"
@@ -55,6 +56,18 @@ struct Plan {
 
 // ---- pushes -----------------------------------------------------------------------------------------------------
 
+// The bytes of a push to a bucket, which take the place of receipts. The layout and the write quorum play no part.
+//
+// The commit names `uploaded` unless the store has a sound object of a digest that is already referenced. A key that it
+// replaces goes to the trash. Call object_use() (catalog/object_use.h) before discarding `uploaded`. The planner fails
+// with ErrorCode::conflict if it has no object to name, and the content must then be uploaded again: `uploaded` is
+// below the horizon or in the trash, or it is absent and the store's record is absent or damaged.
+struct ObjectSource {
+  std::string store;
+  // A complete object whose content matched the digest. nullopt selects the object that the store already has.
+  std::optional<BucketObject> uploaded;
+};
+
 // Links an uploaded blob into a repository. A receipt counts if it is at most one tick old and its node is active with
 // the same disk. Fails with ErrorCode::conflict if fewer than the write quorum count; the caller should then renew the
 // receipts (H1).
@@ -63,6 +76,7 @@ struct LinkUpload {
   oci::Digest digest;
   std::uint64_t size = 0;
   std::vector<ReplicaReceipt> receipts;
+  std::optional<ObjectSource> object = std::nullopt;  // If it is set, `receipts` is ignored.
 };
 Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload);
 
@@ -102,6 +116,7 @@ struct ManifestPut {
   std::function<Result<void>(const oci::Tag&, const oci::Digest* current)> may_put_tag;
   std::function<Result<void>(bool exists)> may_put_manifest;  // Called once, whether or not there are tags.
   bool check_sizes = true;
+  std::optional<ObjectSource> object = std::nullopt;  // The manifest body in a bucket. `receipts` is then ignored.
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);
 

@@ -54,6 +54,12 @@ Result<void> compare_tick(const Planning& planning, Draft& draft);
 Result<std::vector<std::string>> count_receipts(const Planning& planning, const std::vector<ReplicaReceipt>& receipts,
                                                 Draft& draft);
 
+// Makes the commit safe to reference `digest` in repository `name` while the object sweeper runs: the commit either
+// writes the object record, or compares it and a record that has referenced the digest since it was written. Adds at
+// most 4 compares and 2 writes. See ObjectSource for the errors. The caller must also compare the tick (H8).
+Result<void> guard_object(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                          const ObjectSource& source, Draft& draft);
+
 // Creates the repository record if there is none.
 Result<void> create_repository_if_absent(const Planning& planning, const oci::RepositoryName& name, Draft& draft);
 

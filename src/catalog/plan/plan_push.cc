@@ -10,7 +10,12 @@ Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
   LinkRecord record;
   record.operation = planning.operation;
   record.size = upload.size;
-  HANSA_TRY(record.on, count_receipts(planning, upload.receipts, draft));
+  if (upload.object) {
+    HANSA_CHECK(compare_tick(planning, draft));
+    HANSA_CHECK(guard_object(planning, upload.repository, upload.digest, *upload.object, draft));
+  } else {
+    HANSA_TRY(record.on, count_receipts(planning, upload.receipts, draft));
+  }
   const std::string key = keys::link(upload.repository, upload.digest);
   // Write the link even if the view already has it. Only a commit proves that it was not deleted in the meantime (H9).
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
@@ -193,7 +198,12 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   if (put.check_sizes && mod == 0) HANSA_CHECK(check_sizes(planning, put));
 
   Draft draft(planning.operation);
-  HANSA_CHECK(count_receipts(planning, put.receipts, draft));
+  if (put.object) {
+    HANSA_CHECK(compare_tick(planning, draft));
+    HANSA_CHECK(guard_object(planning, put.repository, put.digest, *put.object, draft));
+  } else {
+    HANSA_CHECK(count_receipts(planning, put.receipts, draft));
+  }
   HANSA_CHECK(add_push_guards(planning, put.repository, draft));
   ManifestRecord record = make_manifest_record(*put.manifest);
   record.operation = planning.operation;
