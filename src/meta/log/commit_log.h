@@ -54,6 +54,8 @@ class CommitLog {
   virtual io::Task<Result<void>> create(ItemName name, io::SharedBytes value) = 0;
   // Succeeds if the item is absent.
   virtual io::Task<Result<void>> remove(ItemName name) = 0;
+  // Returns true if a request without credentials can read the item, which must exist. Only buckets allow that.
+  virtual io::Task<Result<bool>> is_public(ItemName) { co_return false; }
 };
 
 }  // namespace hansa::meta::log
