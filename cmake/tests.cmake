@@ -29,6 +29,9 @@ foreach(module IN LISTS HANSA_MODULES)
     if(module MATCHES "^(registry|maintenance|managed_etcd)$")
       list(APPEND libraries hansa_node)  # These tests run whole nodes.
     endif()
+    if(module MATCHES "^(cloud|aws|object_store/.*|meta/dynamodb)$")
+      list(APPEND libraries hansa_http_curl)  # These tests call real servers.
+    endif()
     hansa_add_test_program(${module} "${files}" ${libraries})
   endif()
 endforeach()
