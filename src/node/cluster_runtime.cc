@@ -88,13 +88,16 @@ void ClusterRuntime::attach_maintenance(maintenance::Ports& ports) {
 }
 
 registry::ClusterDependencies ClusterRuntime::registry_parts() {
-  return {.replication = *replication_,
-          .relays = *relays_,
-          .peers = *parts_.ports.peers,
-          .members = *members_,
-          .heartbeats = *heartbeats_,
-          .redirects = *redirect_selector_,
-          .node = parts_.identity.node};
+  return {.peers = *parts_.ports.peers, .members = *members_, .heartbeats = *heartbeats_};
+}
+
+std::unique_ptr<registry::BlobPlane> ClusterRuntime::make_plane(catalog::Catalog& catalog, blob::BlobStore& blobs) {
+  return std::make_unique<registry::ReplicatedDisks>(
+      registry::ReplicatedDisks::Dependencies{.catalog = catalog,
+                                              .blobs = blobs,
+                                              .replication = *replication_,
+                                              .relays = *relays_,
+                                              .redirects = *redirect_selector_});
 }
 
 void ClusterRuntime::serve(registry::RegistryService& registry) {

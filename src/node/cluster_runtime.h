@@ -27,6 +27,7 @@
 #include "node/node.h"
 #include "node/traffic_watch.h"
 #include "node/view_exchange.h"
+#include "registry/plane/replicated_disks.h"
 #include "registry/service.h"
 
 namespace hansa::node {
@@ -60,6 +61,7 @@ class ClusterRuntime {
     return replicator_ ? replicator_->progress() : cluster::ReplicationProgress();
   }
   registry::ClusterDependencies registry_parts();
+  std::unique_ptr<registry::BlobPlane> make_plane(catalog::Catalog& catalog, blob::BlobStore& blobs);
   void serve(registry::RegistryService& registry);
   void run(io::TaskScope& scope);
   // See Node::begin_shutdown().

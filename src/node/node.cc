@@ -6,6 +6,7 @@
 #include "node/backup.h"
 #include "node/real_node.h"
 #include "node/view_exchange.h"
+#include "registry/plane/local_disk.h"
 
 namespace hansa::node {
 namespace {
@@ -227,8 +228,11 @@ Result<void> RealNode::open_blobs() {
     cluster_->attach_blobs(*blobs_, scope_);
     registry_options.max_staleness = options_.cluster->max_staleness;
     cluster.emplace(cluster_->registry_parts());
+    plane_ = cluster_->make_plane(*catalog_, *blobs_);
+  } else {
+    plane_ = std::make_unique<registry::LocalDisk>(*catalog_, *blobs_);
   }
-  registry_ = registry::make_registry(*catalog_, *blobs_, ports_.random, ports_.log, std::move(registry_options),
+  registry_ = registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(registry_options),
                                       std::move(cluster));
   if (cluster_) cluster_->serve(*registry_);
   return {};
@@ -311,7 +315,7 @@ io::Task<void> RealNode::stop() {
   if (cluster_) cluster_->end();
   co_await scope_.close();
   if (registry_) {
-    auto kept = co_await registry_->persist_uploads();
+    auto kept = co_await registry_->close_uploads();
     if (!kept)
       ports_.log.warn("failed to save empty upload sessions; their clients must restart them",
                       {{"error", kept.error().message}});
@@ -331,6 +335,7 @@ io::Task<void> RealNode::stop() {
     maintenance_.reset();
     alive_.reset();
     registry_.reset();
+    plane_.reset();
     counters_.reset();
     cluster_.reset();
     blobs_.reset();

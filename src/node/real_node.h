@@ -100,6 +100,7 @@ class RealNode final : public Node {
   std::unique_ptr<blob::disk::DiskBlobStore> blobs_;
   std::unique_ptr<maintenance::Counters> counters_;
   catalog::RecentPulls recent_pulls_;
+  std::unique_ptr<registry::BlobPlane> plane_;
   std::unique_ptr<registry::RegistryService> registry_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;
   std::unique_ptr<TrafficWatch> traffic_;  // Single node only. Null without Ports::traffic.

@@ -42,11 +42,11 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
     stale = view.outage.has_value();
   }
   // A pushing client skips the upload after a 200. The data must therefore exist, and the blob needs a new grace period
-  // (H6). An anonymous client may be pushing too, because some clients send credentials only when challenged. A cluster
-  // skips the check for anonymous clients: it recovers lost data from a peer, and should not fetch it for every HEAD.
+  // (H6). An anonymous client may be pushing too, because some clients send credentials only when challenged. The check
+  // is skipped for them if it could fetch the data from a peer, which should not happen for every HEAD.
   const bool may_push = who.may_push(repository);
-  if (!stale && (may_push || (!clustered() && who.identity().anonymous()))) {
-    HANSA_CO_TRY(const bool available, co_await deps_.opener.is_available(digest));
+  if (!stale && (may_push || (traits_.availability_is_local && who.identity().anonymous()))) {
+    HANSA_CO_TRY(const bool available, co_await deps_.plane.is_available(repository, digest));
     if (!available) {
       deps_.log.warn("blob data missing; returning 404 so that the client uploads it again",
                      {{"repository", repository.text()}, {"digest", digest.text()}});
@@ -64,16 +64,10 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
   co_return make_blob_head(digest, *state, stale);
 }
 
-Result<std::optional<BlobService::Candidate>> BlobService::choose_peer(catalog::Snapshot& snapshot,
-                                                                       const oci::Digest& digest, std::uint64_t size,
-                                                                       const BlobPull& pull) {
-  // A client with a ticket has already been redirected once.
-  if (!clustered() || !pull.may_redirect || !pull.ticket.empty()) return std::optional<Candidate>();
-  const std::uint64_t bytes = std::min(pull.length, size - std::min(size, pull.offset));
-  const cluster::ClientTraits traits{.secure = pull.secure,
-                                     .follows_private = cluster::follows_private_redirects(pull.user_agent)};
-  return deps_.redirects->choose(
-      snapshot, {.digest = digest, .offset = pull.offset, .bytes = bytes, .traits = traits, .client = pull.client});
+BlobRedirect BlobService::to_client(PlaneRedirect redirect, const oci::RepositoryName& repository,
+                                    const oci::Digest& digest) const {
+  std::string ticket = redirect.to_member ? make_ticket(secret_, repository, digest, deps_.catalog.wall_time()) : "";
+  return {.url = std::move(redirect.url), .ticket = std::move(ticket)};
 }
 
 io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
@@ -84,9 +78,9 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     HANSA_CO_CHECK(check_ticket(secret_, pull.ticket, repository, digest, deps_.catalog.wall_time()));
   }
   std::shared_ptr<const catalog::BlobState> state;
-  std::optional<Candidate> peer;
   bool stale = false;
-  if (!clustered()) {
+  const auto wanted = [&] { return BlobRead{repository, digest, state->size, pull.offset, pull.length}; };
+  if (caches_lookups()) {
     HANSA_CO_TRY(const auto barrier, co_await deps_.catalog.barrier());
     state = lookups_.find(barrier, repository, digest);
   }
@@ -96,21 +90,18 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     if (!found) co_return not_found_error(view, repository, no_blob(repository, digest));
     state = std::make_shared<const catalog::BlobState>(*std::move(found));
     stale = view.outage.has_value();
-    // Without a quorum a redirect is useless, because the peer cannot pass a barrier either.
-    if (!stale) {
-      HANSA_CO_TRY(peer, choose_peer(view.snapshot, digest, state->size, pull));
+    if (caches_lookups()) lookups_.put({}, view.snapshot.revision(), repository, digest, state);
+    // During an outage a redirect is useless, because its target is likely to be affected too. A client with a ticket
+    // has already been redirected once.
+    if (traits_.redirects && !stale && pull.may_redirect && pull.ticket.empty()) {
+      HANSA_CO_TRY(auto target, co_await deps_.plane.redirect(std::move(view.snapshot), wanted(), pull));
+      if (target) {
+        co_return BlobContent{make_blob_head(digest, *state, false), nullptr,
+                              to_client(*std::move(target), repository, digest)};
+      }
     }
-    if (!clustered()) lookups_.put({}, view.snapshot.revision(), repository, digest, state);
   }
-  // The snapshot has been released, because the probe waits for the network.
-  std::optional<std::string> url;
-  if (peer) url = co_await deps_.redirects->confirm(*std::move(peer));
-  if (url) {
-    BlobRedirect redirect{.url = *std::move(url),
-                          .ticket = make_ticket(secret_, repository, digest, deps_.catalog.wall_time())};
-    co_return BlobContent{make_blob_head(digest, *state, false), nullptr, std::move(redirect)};
-  }
-  auto opened = co_await deps_.opener.open_verified(digest, state->size, pull.offset, pull.length);
+  auto opened = co_await deps_.plane.open_range(wanted());
   if (!opened && opened.error().code == ErrorCode::not_found) {
     deps_.log.error("failed to serve a blob: its file is missing",
                     {{"repository", repository.text()}, {"digest", digest.text()}});
@@ -123,10 +114,9 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   BlobContent content{make_blob_head(digest, *state, stale), std::move(*opened), std::nullopt};
   // The catalog's size may come from a manifest, which can declare any size. The stored file is authoritative.
   content.head.size = content.reader->size();
-  if (clustered()) {
-    const std::uint64_t bytes = std::min(pull.length, content.head.size - std::min(content.head.size, pull.offset));
-    content.reader = attach_handle(std::move(content.reader), deps_.redirects->sending(bytes));
-  }
+  const std::uint64_t bytes = std::min(pull.length, content.head.size - std::min(content.head.size, pull.offset));
+  if (auto load = deps_.plane.sending(bytes))
+    content.reader = attach_handle(std::move(content.reader), std::move(load));
   co_return content;
 }
 
@@ -154,11 +144,13 @@ io::Task<Result<bool>> BlobService::mount(auth::Access who, oci::RepositoryName 
       HANSA_CO_TRY(sources, snapshot.repositories_with_blob(digest, max_mount_candidates));
     }
   }
-  std::erase_if(sources, [&who](const auto& source) { return !who.may(auth::Action::read, source); });
+  std::erase_if(sources, [&](const auto& source) {
+    return !who.may(auth::Action::read, source) || !deps_.plane.shares_store(source, repository);
+  });
   // Returning early avoids asking the peers for a blob that does not exist.
   if (sources.empty()) co_return false;
   // If the data is lost, the client must upload it.
-  HANSA_CO_TRY(const bool available, co_await deps_.opener.is_available(digest));
+  HANSA_CO_TRY(const bool available, co_await deps_.plane.is_available(repository, digest));
   if (!available) co_return false;
   for (const auto& source : sources) {
     catalog::Mount change{.repository = repository, .from = source, .digest = digest};
@@ -174,19 +166,17 @@ io::Task<Result<void>> BlobService::adopt(auth::Access who, oci::RepositoryName 
                                           std::string file) {
   HANSA_CO_CHECK(require(who, auth::Action::create, repository));
   const std::string id = "adopt-" + deps_.random.hex(16);
-  auto staged = co_await deps_.blobs.adopt_staged(id, std::move(file), digest.algorithm());
+  auto staged = co_await deps_.plane.stage_file(id, std::move(file), digest.algorithm());
   if (!staged) co_return std::move(staged).error();
-  const std::uint64_t size = (*staged)->size();
-  auto receipt = co_await deps_.blobs.finish(std::move(*staged), digest);
+  auto stored = co_await deps_.plane.store(**staged, digest);
   // This is needed after a success too, because rename() keeps both names if they are hard links to the same file.
-  auto discarded = co_await deps_.blobs.discard_staged(id);
+  auto discarded = co_await deps_.plane.discard_staged(id);
   if (!discarded) {
     deps_.log.warn("failed to remove the temporary hard link of an imported blob",
                    {{"error", discarded.error().message}});
   }
-  if (!receipt) co_return std::move(receipt).error();
-  StoredBlob stored{.digest = digest, .size = size, .local_receipt = std::move(*receipt)};
-  co_return co_await deps_.committer.link(std::move(repository), std::move(stored));
+  if (!stored) co_return std::move(stored).error();
+  co_return co_await deps_.plane.link(std::move(repository), *std::move(stored));
 }
 
 }  // namespace hansa::registry

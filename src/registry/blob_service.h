@@ -4,13 +4,11 @@
 // Thread safety: all methods may be called concurrently. The dependencies must outlive the service.
 #pragma once
 
-#include "cluster/routing/redirect_selector.h"
 #include "io/random.h"
-#include "registry/blob_opener.h"
-#include "registry/committer.h"
 #include "registry/consistent_reader.h"
 #include "registry/deleter.h"
 #include "registry/lookup_cache.h"
+#include "registry/plane/blob_plane.h"
 
 namespace hansa::registry {
 
@@ -18,18 +16,15 @@ class BlobService {
  public:
   struct Dependencies {
     catalog::Catalog& catalog;
-    blob::BlobStore& blobs;
+    BlobPlane& plane;
     ConsistentReader& reader;
-    BlobOpener& opener;
-    Committer& committer;
     Deleter& deleter;
-    cluster::RedirectSelector* redirects;  // Null on a single node.
     io::Random& random;
     Logger& log;
   };
   // `secret` is the key that signs redirect tickets.
   BlobService(Dependencies deps, std::string secret)
-      : deps_(deps), secret_(std::move(secret)), lookups_(deps.catalog.changes()) {}
+      : deps_(deps), traits_(deps.plane.traits()), secret_(std::move(secret)), lookups_(deps.catalog.changes()) {}
 
   io::Task<Result<BlobHead>> head(auth::Access who, oci::RepositoryName repository, oci::Digest digest);
   io::Task<Result<BlobContent>> get(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
@@ -40,15 +35,14 @@ class BlobService {
   io::Task<Result<void>> adopt(auth::Access who, oci::RepositoryName repository, oci::Digest digest, std::string file);
 
  private:
-  bool clustered() const { return deps_.redirects != nullptr; }
-  using Candidate = cluster::RedirectSelector::Candidate;
-  // Returns the peer to which the client should be redirected, or nullopt if this node should send the blob.
-  Result<std::optional<Candidate>> choose_peer(catalog::Snapshot& snapshot, const oci::Digest& digest,
-                                               std::uint64_t size, const BlobPull& pull);
+  // A plane that redirects needs a snapshot anyway, and a remote metadata store needs the fallback to a stale view.
+  bool caches_lookups() const { return !traits_.redirects && !deps_.reader.is_remote(); }
+  BlobRedirect to_client(PlaneRedirect redirect, const oci::RepositoryName& repository,
+                         const oci::Digest& digest) const;
 
   const Dependencies deps_;
+  const PlaneTraits traits_;
   const std::string secret_;
-  // Used only on a single node. A cluster member needs a snapshot anyway, to find out which nodes have a replica.
   LookupCache<oci::Reference, catalog::BlobState> lookups_;
 };
 

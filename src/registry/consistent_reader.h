@@ -24,8 +24,8 @@ struct ReadView {
 
 class ConsistentReader {
  public:
-  // `max_staleness` limits stale reads to that time after the last successful barrier. On a single node it is nullopt,
-  // which disables stale reads.
+  // `max_staleness` limits stale reads to that time after the last successful barrier. It is nullopt if the metadata
+  // store is local, which disables stale reads.
   ConsistentReader(catalog::Catalog& catalog, std::optional<io::Duration> max_staleness)
       : catalog_(catalog), max_staleness_(max_staleness) {}
 
@@ -35,7 +35,9 @@ class ConsistentReader {
   // Like fresh_snapshot(), but falls back to stale_view() during an outage.
   io::Task<Result<ReadView>> fresh_or_stale();
 
-  // Returns true if this node is a cluster member and `error` means that the metadata store is unreachable.
+  bool is_remote() const { return max_staleness_.has_value(); }
+
+  // Returns true if the metadata store is remote and `error` means that it is unreachable.
   bool is_outage(const Error& error) const;
 
   // Returns the local view without a barrier, or fails with `outage` if the view is too old. Requires

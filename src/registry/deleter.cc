@@ -34,9 +34,9 @@ io::Task<Result<bool>> Deleter::load_missing_references(oci::RepositoryName repo
 }
 
 io::Task<Result<void>> Deleter::load_references(catalog::Snapshot::Unloaded entry) {
-  HANSA_CO_TRY(const auto reader, co_await opener_.open(entry.digest));
+  HANSA_CO_TRY(const auto reader, co_await plane_.open(entry.repository, entry.digest));
   const std::uint64_t size = reader->size();
-  HANSA_CO_TRY(const auto body, co_await loader_.load(entry.digest, size));
+  HANSA_CO_TRY(const auto body, co_await loader_.load(entry.repository, entry.digest, size));
   HANSA_CO_TRY(auto parsed, co_await parse_manifest_body(entry.media_type, body));
   auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
   catalog::Planner plan = [name = entry.repository, digest = entry.digest,

@@ -9,15 +9,14 @@
 
 #include "base/log.h"
 #include "catalog/catalog.h"
-#include "registry/blob_opener.h"
 #include "registry/manifest_loader.h"
 
 namespace hansa::registry {
 
 class Deleter {
  public:
-  Deleter(catalog::Catalog& catalog, BlobOpener& opener, ManifestLoader& loader, Logger& log)
-      : catalog_(catalog), opener_(opener), loader_(loader), log_(log) {}
+  Deleter(catalog::Catalog& catalog, BlobPlane& plane, ManifestLoader& loader, Logger& log)
+      : catalog_(catalog), plane_(plane), loader_(loader), log_(log) {}
 
   // Submits `plan`. If the plan fails because references are missing, loads them and submits it once more.
   io::Task<Result<void>> submit(oci::RepositoryName repository, catalog::Planner plan);
@@ -28,7 +27,7 @@ class Deleter {
   io::Task<Result<void>> load_references(catalog::Snapshot::Unloaded entry);
 
   catalog::Catalog& catalog_;
-  BlobOpener& opener_;
+  BlobPlane& plane_;
   ManifestLoader& loader_;
   Logger& log_;
 };

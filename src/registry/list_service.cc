@@ -115,7 +115,7 @@ io::Task<Result<ReferrerList>> ListService::referrers(auth::Access who, oci::Rep
                       .artifact_type = std::move(entry.artifact_type),
                       .annotations = std::move(entry.annotations)};
     if (entry.annotations_in_body) {
-      HANSA_CO_TRY(const auto body, co_await loader_.load(state.digest, state.size));
+      HANSA_CO_TRY(const auto body, co_await loader_.load(repository, state.digest, state.size));
       HANSA_CO_TRY(auto parsed, co_await parse_manifest_body(state.media_type, body));
       referrer.annotations = std::move(parsed.annotations);
       // The whole body counts, even without annotations, because it had to be read and parsed.

@@ -2,10 +2,11 @@
 
 namespace hansa::registry {
 
-io::Task<Result<std::shared_ptr<const std::string>>> ManifestLoader::load(oci::Digest digest, std::uint64_t size,
+io::Task<Result<std::shared_ptr<const std::string>>> ManifestLoader::load(const oci::RepositoryName& repository,
+                                                                          oci::Digest digest, std::uint64_t size,
                                                                           std::string client) {
   if (auto cached = cache_.find(digest)) co_return cached;
-  auto opened = co_await opener_.open_verified(digest, size, 0, size);
+  auto opened = co_await plane_.open_range({.repository = repository, .digest = digest, .size = size, .length = size});
   if (!opened && opened.error().code == ErrorCode::not_found) {
     co_return make_error(ErrorCode::unavailable, Subject::manifest,
                          "the data of the manifest " + digest.text() + " is currently unavailable");

@@ -1,7 +1,7 @@
-// ManifestLoader reads manifest bodies from the blob store through an in-memory cache. This header also has the helpers
+// ManifestLoader reads manifest bodies from the blob plane through an in-memory cache. This header also has the helpers
 // that keep large manifests from blocking the event loop.
 //
-// Thread safety: all methods may be called concurrently. The opener must outlive the loader.
+// Thread safety: all methods may be called concurrently. The plane must outlive the loader.
 #pragma once
 
 #include <memory>
@@ -10,20 +10,20 @@
 
 #include "catalog/catalog.h"
 #include "io/wait.h"
-#include "registry/blob_opener.h"
 #include "registry/body_cache.h"
+#include "registry/plane/blob_plane.h"
 
 namespace hansa::registry {
 
 class ManifestLoader {
  public:
-  ManifestLoader(BlobOpener& opener, std::size_t cache_bytes) : opener_(opener), cache_(cache_bytes) {}
+  ManifestLoader(BlobPlane& plane, std::size_t cache_bytes) : plane_(plane), cache_(cache_bytes) {}
 
   // Returns the body of a manifest of `size` bytes. `client` is the quota_key() to which the memory is charged, or
   // empty for internal reads. Fails with ErrorCode::unavailable if the data is missing, and with ErrorCode::too_many if
-  // the memory limit is reached.
-  io::Task<Result<std::shared_ptr<const std::string>>> load(oci::Digest digest, std::uint64_t size,
-                                                            std::string client = {});
+  // the memory limit is reached. `repository` must outlive the task.
+  io::Task<Result<std::shared_ptr<const std::string>>> load(const oci::RepositoryName& repository, oci::Digest digest,
+                                                            std::uint64_t size, std::string client = {});
 
   // Adds the body of a newly pushed manifest to the cache.
   void cache(const oci::Digest& digest, std::shared_ptr<const std::string> body) {
@@ -31,7 +31,7 @@ class ManifestLoader {
   }
 
  private:
-  BlobOpener& opener_;
+  BlobPlane& plane_;
   BodyCache cache_;
 };
 

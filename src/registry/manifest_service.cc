@@ -72,8 +72,10 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
   }
   auto fresh = barrier ? deps_.catalog.snapshot() : Result<catalog::Snapshot>(barrier.error());
   if (!fresh && deps_.reader.is_outage(fresh.error())) {
-    HANSA_CO_TRY(auto from_peer, co_await deps_.peer_lookup->find(repository, reference));
-    if (from_peer) co_return FoundManifest{.state = share_state(*std::move(from_peer)), .renewable = false};
+    if (deps_.peer_lookup != nullptr) {
+      HANSA_CO_TRY(auto from_peer, co_await deps_.peer_lookup->find(repository, reference));
+      if (from_peer) co_return FoundManifest{.state = share_state(*std::move(from_peer)), .renewable = false};
+    }
     HANSA_CO_TRY(auto view, deps_.reader.stale_view(std::move(fresh).error()));
     HANSA_CO_TRY(auto state, resolve_manifest(view.snapshot, repository, reference));
     if (!state) co_return not_found_error(view, repository, no_manifest(repository, reference));
@@ -114,7 +116,8 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
   if (deps_.recent_pulls != nullptr && std::holds_alternative<oci::Digest>(reference)) {
     deps_.recent_pulls->note(repository, found.state->digest);
   }
-  HANSA_CO_TRY(auto body, co_await deps_.loader.load(found.state->digest, found.state->size, std::move(client)));
+  HANSA_CO_TRY(auto body,
+               co_await deps_.loader.load(repository, found.state->digest, found.state->size, std::move(client)));
   if (deps_.pulls != nullptr) {
     deps_.pulls->count_pull(repository, found.state->digest, std::get_if<oci::Tag>(&reference));
   }
@@ -139,7 +142,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   };
   HANSA_CO_TRY(auto parsed, co_await offload_if_large(size, std::move(parse)));
   auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
-  HANSA_CO_TRY(auto receipt, co_await deps_.blobs.put(digest, *body));
+  HANSA_CO_TRY(auto stored, co_await deps_.plane.put(repository, digest, *body));
 
   catalog::ManifestPut change{.repository = repository,
                               .digest = digest,
@@ -153,17 +156,13 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
                               .may_put_manifest = nullptr,
                               .check_sizes = push.check_sizes};
   set_permission_checks(change, who);
-  Committer::PlannerFactory make_planner =
-      [change = std::move(change)](const std::vector<catalog::ReplicaReceipt>& receipts) -> catalog::Planner {
-    auto with_receipts = change;
-    with_receipts.receipts = receipts;
-    return [with_receipts = std::move(with_receipts)](const catalog::Planning& planning) {
-      return plan_put_manifest(planning, with_receipts);
-    };
+  PlannerFactory make_planner = [change = std::move(change)](const Durability& durability) -> catalog::Planner {
+    auto put = change;
+    put.receipts = durability.receipts;
+    put.object = durability.object;
+    return [put = std::move(put)](const catalog::Planning& planning) { return plan_put_manifest(planning, put); };
   };
-  StoredBlob stored{.digest = digest, .size = size, .local_receipt = std::move(receipt)};
-  HANSA_CO_CHECK(
-      co_await deps_.committer.commit(std::move(stored), std::move(make_planner), planning_weight(*manifest)));
+  HANSA_CO_CHECK(co_await deps_.plane.commit(std::move(stored), std::move(make_planner), planning_weight(*manifest)));
   deps_.loader.cache(digest, std::move(body));
   ManifestPushed pushed{.digest = digest, .subject = std::nullopt, .tags = std::move(tags)};
   if (manifest->subject) pushed.subject = manifest->subject->digest;

@@ -6,7 +6,6 @@
 
 #include "catalog/pull_counter.h"
 #include "catalog/recent_pulls.h"
-#include "registry/committer.h"
 #include "registry/consistent_reader.h"
 #include "registry/deleter.h"
 #include "registry/lookup_cache.h"
@@ -19,12 +18,11 @@ class ManifestService {
  public:
   struct Dependencies {
     catalog::Catalog& catalog;
-    blob::BlobStore& blobs;
+    BlobPlane& plane;
     ConsistentReader& reader;
     ManifestLoader& loader;
-    Committer& committer;
     Deleter& deleter;
-    PeerManifestLookup* peer_lookup;     // Null on a single node.
+    PeerManifestLookup* peer_lookup;     // Null without other nodes.
     catalog::PullCounter* pulls;         // Null if pulls are not counted.
     catalog::RecentPulls* recent_pulls;  // Null if pulls do not renew untagged manifests.
   };

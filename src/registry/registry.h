@@ -64,16 +64,16 @@ struct BlobHead {
 struct BlobPull {
   std::uint64_t offset = 0;                                          // The first byte to return.
   std::uint64_t length = std::numeric_limits<std::uint64_t>::max();  // The default reads to the end.
-  bool may_redirect = false;                                         // The client may be redirected to another node.
+  bool may_redirect = false;                                         // The client may be redirected elsewhere.
   bool secure = false;          // The request used TLS, so it must not be redirected to a node without TLS.
   std::string client;           // The client's address, used to recognise a retry. May be empty.
   std::string ticket;           // Replaces the credentials if another node redirected the client here (ticket.h).
   std::string user_agent = {};  // Some clients refuse a redirect to a private IP address.
 };
 
-// Directs the client to another node for the blob's data.
+// Directs the client to another node or to a bucket for the blob's data.
 struct BlobRedirect {
-  std::string url;     // http(s)://host:port
+  std::string url;     // http(s)://host:port of a node, or the complete URL if there is no ticket.
   std::string ticket;  // The client must present this ticket to that node.
 };
 
@@ -181,8 +181,9 @@ class Registry {
                                             std::optional<oci::RepositoryName> from) = 0;
 
   // Opens an upload session. The session belongs to one repository and one user, and all others get not_found. In a
-  // cluster, any node serves the session, even after the node that opened it has failed. After such a failure, a body
-  // without a range is rejected with ErrorCode::range until the client has called upload_status().
+  // cluster, any node serves the session. On a bucket, the session ends with the node that opened it. On replicated
+  // disks it survives that node, and a body without a range is then rejected with ErrorCode::range until the client has
+  // called upload_status().
   virtual io::Task<Result<UploadStatus>> begin_upload(auth::Access who, oci::RepositoryName repository,
                                                       oci::Algorithm algorithm) = 0;
   virtual io::Task<Result<UploadStatus>> upload_status(auth::Access who, oci::RepositoryName repository,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/replication/blob_replication.h"
 #include "registry/blob_service.h"
 #include "registry/list_service.h"
 #include "registry/manifest_service.h"
@@ -12,7 +13,8 @@ namespace {
 
 using OptionalCluster = std::optional<ClusterDependencies>;
 
-SessionOptions session_options(const RegistryOptions& options, const OptionalCluster& cluster) {
+SessionOptions session_options(const RegistryOptions& options, const OptionalCluster& cluster,
+                               const UploadRelaying* relaying) {
   SessionOptions sessions{.secret = options.secret,
                           .node = {},
                           .max_open = options.max_uploads,
@@ -21,96 +23,87 @@ SessionOptions session_options(const RegistryOptions& options, const OptionalClu
                           .max_bytes_per_client = options.max_upload_bytes_per_client,
                           .idle_ticks = options.upload_idle_ticks,
                           .in_use = {}};
-  if (cluster) {
-    sessions.node = cluster->node;
-    sessions.in_use = [&replication = cluster->replication, &relays = cluster->relays](const std::string& id) {
-      return replication.is_staging(id) || relays.is_staging(id);
+  if (cluster) sessions.node = cluster->members.self().value();
+  if (relaying != nullptr) {
+    sessions.in_use = [relaying](const std::string& id) {
+      return relaying->replication.is_staging(id) || relaying->relays.is_staging(id);
     };
   }
   return sessions;
 }
 
-std::unique_ptr<SessionSearch> make_session_search(const OptionalCluster& cluster, catalog::Catalog& catalog,
-                                                   blob::BlobStore& blobs, UploadSessions& sessions, Logger& log) {
-  if (!cluster) return nullptr;
-  return std::make_unique<SessionSearch>(
-      SessionSearch::Dependencies{.peers = cluster->peers,
-                                  .members = cluster->members,
-                                  .heartbeats = cluster->heartbeats,
-                                  .relays = cluster->relays,
-                                  .blobs = blobs,
-                                  .sessions = sessions,
-                                  .boot_time = [&catalog] { return catalog.boot_time(); },
-                                  .log = log});
+// The components that let another node continue an upload session.
+struct SessionFailover {
+  SessionFailover(const ClusterDependencies& cluster, const UploadRelaying& relaying, catalog::Catalog& catalog,
+                  UploadSessions& sessions, Logger& log)
+      : relays(relaying.relays),
+        search({.peers = cluster.peers,
+                .members = cluster.members,
+                .heartbeats = cluster.heartbeats,
+                .relays = relaying.relays,
+                .blobs = relaying.blobs,
+                .sessions = sessions,
+                .boot_time = [&catalog] { return catalog.boot_time(); },
+                .log = log}),
+        handover({.peers = cluster.peers,
+                  .members = cluster.members,
+                  .relays = relaying.relays,
+                  .blobs = relaying.blobs,
+                  .sessions = sessions,
+                  .search = search,
+                  .log = log}) {}
+
+  cluster::Relays& relays;
+  SessionSearch search;
+  SessionHandover handover;
+};
+
+std::optional<UploadRouter::Cluster> router_cluster(const OptionalCluster& cluster, catalog::Catalog& catalog) {
+  if (!cluster) return std::nullopt;
+  return UploadRouter::Cluster{
+      .catalog = catalog, .peers = cluster->peers, .members = cluster->members, .heartbeats = cluster->heartbeats};
 }
 
-std::unique_ptr<SessionHandover> make_session_handover(const OptionalCluster& cluster, blob::BlobStore& blobs,
-                                                       UploadSessions& sessions, SessionSearch* search, Logger& log) {
-  if (!cluster) return nullptr;
-  return std::make_unique<SessionHandover>(SessionHandover::Dependencies{.peers = cluster->peers,
-                                                                         .members = cluster->members,
-                                                                         .relays = cluster->relays,
-                                                                         .blobs = blobs,
-                                                                         .sessions = sessions,
-                                                                         .search = *search,
-                                                                         .log = log});
+std::optional<UploadRouter::Failover> router_failover(SessionFailover* failover) {
+  if (failover == nullptr) return std::nullopt;
+  return UploadRouter::Failover{.relays = failover->relays, .search = failover->search, .handover = failover->handover};
 }
 
 // Owns the services and delegates to them. No method is a coroutine, so delegation allocates no frame.
 class RegistryFacade final : public RegistryService {
  public:
-  RegistryFacade(catalog::Catalog& catalog, blob::BlobStore& blobs, io::Random& random, Logger& log,
+  RegistryFacade(catalog::Catalog& catalog, BlobPlane& plane, io::Random& random, Logger& log,
                  const RegistryOptions& options, const OptionalCluster& cluster)
-      : reader_(catalog, cluster ? std::optional(options.max_staleness) : std::nullopt),
-        opener_(blobs, cluster ? &cluster->replication.fetcher() : nullptr),
-        committer_(catalog, blobs, cluster ? &cluster->replication.writer() : nullptr),
-        loader_(opener_, options.manifest_cache),
-        deleter_(catalog, opener_, loader_, log),
+      : traits_(plane.traits()),
+        reader_(catalog, options.max_staleness),
+        loader_(plane, options.manifest_cache),
+        deleter_(catalog, plane, loader_, log),
         peer_lookup_(cluster ? std::make_unique<PeerManifestLookup>(catalog, reader_, cluster->peers, cluster->members)
                              : nullptr),
         manifests_({.catalog = catalog,
-                    .blobs = blobs,
+                    .plane = plane,
                     .reader = reader_,
                     .loader = loader_,
-                    .committer = committer_,
                     .deleter = deleter_,
                     .peer_lookup = peer_lookup_.get(),
                     .pulls = options.pulls,
                     .recent_pulls = options.recent_pulls}),
-        blobs_({.catalog = catalog,
-                .blobs = blobs,
-                .reader = reader_,
-                .opener = opener_,
-                .committer = committer_,
-                .deleter = deleter_,
-                .redirects = cluster ? &cluster->redirects : nullptr,
-                .random = random,
-                .log = log},
-               options.secret),
-        lists_(catalog, reader_, loader_, /*cache_tag_pages=*/!cluster),
-        sessions_({.catalog = catalog,
-                   .blobs = blobs,
-                   .committer = committer_,
-                   .relays = cluster ? &cluster->relays : nullptr,
-                   .random = random,
-                   .log = log},
-                  session_options(options, cluster)),
-        search_(make_session_search(cluster, catalog, blobs, sessions_, log)),
-        handover_(make_session_handover(cluster, blobs, sessions_, search_.get(), log)),
+        blobs_(
+            {.catalog = catalog, .plane = plane, .reader = reader_, .deleter = deleter_, .random = random, .log = log},
+            options.secret),
+        lists_(catalog, reader_, loader_, /*cache_tag_pages=*/!reader_.is_remote()),
+        sessions_({.catalog = catalog, .plane = plane, .relaying = traits_.relaying, .random = random, .log = log},
+                  session_options(options, cluster, traits_.relaying)),
+        failover_(traits_.relaying != nullptr
+                      ? std::make_unique<SessionFailover>(*cluster, *traits_.relaying, catalog, sessions_, log)
+                      : nullptr),
         uploads_({.catalog = catalog,
                   .sessions = sessions_,
-                  .opener = opener_,
-                  .search = search_.get(),
-                  .writer = cluster ? &cluster->replication.writer() : nullptr,
+                  .plane = plane,
+                  .search = failover_ ? &failover_->search : nullptr,
+                  .writer = failover_ ? &traits_.relaying->replication.writer() : nullptr,
                   .log = log}),
-        router_(uploads_, sessions_,
-                cluster ? std::optional(UploadRouter::Cluster{.peers = cluster->peers,
-                                                              .members = cluster->members,
-                                                              .heartbeats = cluster->heartbeats,
-                                                              .relays = cluster->relays,
-                                                              .search = *search_,
-                                                              .handover = *handover_})
-                        : std::nullopt) {}
+        router_(uploads_, sessions_, router_cluster(cluster, catalog), router_failover(failover_.get())) {}
 
   io::Task<Result<ManifestHead>> head_manifest(auth::Access who, oci::RepositoryName repository,
                                                oci::Reference reference) override {
@@ -186,8 +179,16 @@ class RegistryFacade final : public RegistryService {
   }
 
   io::Task<Result<std::size_t>> expire_uploads() override { return sessions_.expire(); }
-  io::Task<Result<void>> persist_uploads() override { return sessions_.persist(); }
-  io::Task<std::set<std::string>> hand_over_uploads() override { return handover_->move_all(); }
+  io::Task<void> await_uploads(io::Duration limit) override {
+    return sessions_.await_none_open(traits_.staging_survives_restart ? io::Duration::zero() : limit);
+  }
+  io::Task<Result<void>> close_uploads() override {
+    return traits_.staging_survives_restart ? sessions_.persist() : sessions_.discard_all();
+  }
+  io::Task<std::set<std::string>> hand_over_uploads() override {
+    HANSA_ASSERT(failover_ != nullptr, "hand_over_uploads() requires a plane that relays uploads");
+    return failover_->handover.move_all();
+  }
   std::size_t open_uploads() const override { return sessions_.open_count(); }
   UploadRefusals refused_uploads() const override { return sessions_.refusals(); }
   std::uint64_t stale_answers() const override { return reader_.stale_reads(); }
@@ -198,18 +199,16 @@ class RegistryFacade final : public RegistryService {
   }
 
  private:
+  const PlaneTraits traits_;
   ConsistentReader reader_;
-  BlobOpener opener_;
-  Committer committer_;
   ManifestLoader loader_;
   Deleter deleter_;
-  std::unique_ptr<PeerManifestLookup> peer_lookup_;  // Null on a single node.
+  std::unique_ptr<PeerManifestLookup> peer_lookup_;  // Null without other nodes.
   ManifestService manifests_;
   BlobService blobs_;
   ListService lists_;
   UploadSessions sessions_;
-  std::unique_ptr<SessionSearch> search_;      // Null on a single node.
-  std::unique_ptr<SessionHandover> handover_;  // Null on a single node.
+  std::unique_ptr<SessionFailover> failover_;  // Null unless the plane relays uploads.
   UploadService uploads_;
   UploadRouter router_;
 };
@@ -221,10 +220,11 @@ std::uint64_t upload_idle_ticks_for(io::Duration tick) {
   return std::clamp<std::uint64_t>(ticks, 2, max_upload_idle_ticks);
 }
 
-std::unique_ptr<RegistryService> make_registry(catalog::Catalog& catalog, blob::BlobStore& blobs, io::Random& random,
+std::unique_ptr<RegistryService> make_registry(catalog::Catalog& catalog, BlobPlane& plane, io::Random& random,
                                                Logger& log, RegistryOptions options,
                                                std::optional<ClusterDependencies> cluster) {
-  return std::make_unique<RegistryFacade>(catalog, blobs, random, log, options, cluster);
+  HANSA_ASSERT(cluster || plane.traits().relaying == nullptr, "a plane that relays uploads requires a cluster");
+  return std::make_unique<RegistryFacade>(catalog, plane, random, log, options, cluster);
 }
 
 }  // namespace hansa::registry

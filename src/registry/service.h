@@ -1,7 +1,10 @@
-// Creates the Registry implementation for a single node or for a member of a cluster.
+// Creates the Registry implementation, for any deployment.
 //
 // The implementation is a facade over ManifestService, BlobService, ListService and UploadRouter, which serve the
-// requests. service.cc shows how they are connected.
+// requests. service.cc shows how they are connected. Three independent choices describe a deployment:
+// - The BlobPlane says where the data is (plane/).
+// - RegistryOptions::max_staleness is set if the metadata store is remote and can therefore be unreachable.
+// - ClusterDependencies are given if there are other nodes, which may own an upload session or resolve a manifest.
 #pragma once
 
 #include <memory>
@@ -11,27 +14,23 @@
 
 #include "base/log.h"
 #include "base/per_client_quota.h"
-#include "blob/store.h"
 #include "catalog/catalog.h"
 #include "catalog/pull_counter.h"
 #include "catalog/recent_pulls.h"
-#include "cluster/replication/blob_replication.h"
-#include "cluster/replication/relay.h"
-#include "cluster/routing/redirect_selector.h"
+#include "cluster/membership/heartbeat_monitor.h"
+#include "cluster/membership/membership.h"
+#include "cluster/peer_dispatch.h"
 #include "io/random.h"
+#include "registry/plane/blob_plane.h"
 #include "registry/registry.h"
 
 namespace hansa::registry {
 
-// The components that a registry needs in order to run as a member of a cluster. They must outlive the registry.
+// The components with which a registry reaches the other nodes. They must outlive the registry.
 struct ClusterDependencies {
-  cluster::BlobReplication& replication;
-  cluster::Relays& relays;
   io::PeerNetwork& peers;
-  const cluster::Membership& members;
+  const cluster::Membership& members;  // The id of this node may contain only [A-Za-z0-9_-].
   const cluster::HeartbeatMonitor& heartbeats;
-  cluster::RedirectSelector& redirects;
-  std::string node;  // The id of this node.
 };
 
 inline constexpr std::uint64_t max_upload_idle_ticks = 10;
@@ -50,8 +49,9 @@ struct RegistryOptions {
   std::uint64_t max_upload_bytes = 0;                   // Total size of all open sessions. 0 means no limit.
   std::uint64_t max_upload_bytes_per_client = 0;        // 0 means no limit.
   std::size_t manifest_cache = default_manifest_cache;  // Bytes of manifest bodies to cache in memory.
-  // How long after its last successful barrier a member without a quorum may still serve stale reads (P6).
-  io::Duration max_staleness = std::chrono::hours(1);
+  // How long after its last successful barrier the node may still serve stale reads (P6). Leave it unset if the
+  // metadata store is local.
+  std::optional<io::Duration> max_staleness = std::nullopt;
   catalog::PullCounter* pulls = nullptr;         // Counts manifest pulls. May be null.
   catalog::RecentPulls* recent_pulls = nullptr;  // Receives the pulls by digest. May be null.
 };
@@ -61,9 +61,13 @@ class RegistryService : public Registry {
  public:
   // Discards idle upload sessions and returns their number.
   virtual io::Task<Result<std::size_t>> expire_uploads() = 0;
-  // Makes the open sessions resumable after a restart. Call it at shutdown, when no request is in progress.
-  virtual io::Task<Result<void>> persist_uploads() = 0;
-  // Moves the idle sessions to other members, and returns the ids of those that remain. Requires a cluster.
+  // Waits until no session is open, for at most `limit`. A node whose sessions end with its process calls this before
+  // it stops serving requests. Returns at once on the other planes.
+  virtual io::Task<void> await_uploads(io::Duration limit) = 0;
+  // Makes the open sessions resumable after a restart, or discards them if the plane cannot do that. Call it at
+  // shutdown, when no request is in progress and the plane still works.
+  virtual io::Task<Result<void>> close_uploads() = 0;
+  // Moves the idle sessions to other members, and returns the ids of those that remain. Requires ReplicatedDisks.
   virtual io::Task<std::set<std::string>> hand_over_uploads() = 0;
   virtual std::size_t open_uploads() const = 0;
   virtual UploadRefusals refused_uploads() const = 0;
@@ -73,8 +77,8 @@ class RegistryService : public Registry {
   virtual void serve(cluster::PeerDispatch& dispatch) = 0;
 };
 
-// Creates a registry. Omit `cluster` on a single node. The referenced objects must outlive the registry.
-std::unique_ptr<RegistryService> make_registry(catalog::Catalog& catalog, blob::BlobStore& blobs, io::Random& random,
+// Creates a registry. ReplicatedDisks requires `cluster`. The referenced objects must outlive the registry.
+std::unique_ptr<RegistryService> make_registry(catalog::Catalog& catalog, BlobPlane& plane, io::Random& random,
                                                Logger& log, RegistryOptions options,
                                                std::optional<ClusterDependencies> cluster = std::nullopt);
 

@@ -146,7 +146,8 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
 http::Response redirect(const Call& call, const registry::BlobRedirect& to, const oci::Digest& digest) {
   http::Response response;
   response.status = 307;
-  response.headers.add("Location", to.url + blob_path(call.repository, digest) + "?ticket=" + to.ticket);
+  response.headers.add(
+      "Location", to.ticket.empty() ? to.url : to.url + blob_path(call.repository, digest) + "?ticket=" + to.ticket);
   response.headers.add("Cache-Control", "no-store");
   response.headers.add(std::string(digest_header), digest.text());
   return response;

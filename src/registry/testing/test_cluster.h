@@ -15,6 +15,7 @@
 #include "catalog/testing/fixture.h"
 #include "cluster/membership/members.h"
 #include "node/testing/fixture.h"
+#include "registry/plane/replicated_disks.h"
 #include "registry/service.h"
 #include "sim/ports/network.h"
 
@@ -130,14 +131,12 @@ class Member {
         cluster::ClientUrlMonitor::Ports{.members = *members, .heartbeats = *heartbeats, .clock = clock, .log = log});
     redirects = std::make_unique<cluster::RedirectSelector>(*members, *heartbeats, *client_urls, clock,
                                                             cluster::Route::redirect);
-    registry = make_registry(*catalog, *blobs, random, log, {.secret = "the cluster's", .max_uploads = max_uploads},
-                             ClusterDependencies{.replication = *replication,
-                                                 .relays = *relays,
-                                                 .peers = *peer,
-                                                 .members = *members,
-                                                 .heartbeats = *heartbeats,
-                                                 .redirects = *redirects,
-                                                 .node = id_});
+    plane = std::make_unique<ReplicatedDisks>(ReplicatedDisks::Dependencies{
+        .catalog = *catalog, .blobs = *blobs, .replication = *replication, .relays = *relays, .redirects = *redirects});
+    registry =
+        make_registry(*catalog, *plane, random, log,
+                      {.secret = "the cluster's", .max_uploads = max_uploads, .max_staleness = std::chrono::hours(1)},
+                      ClusterDependencies{.peers = *peer, .members = *members, .heartbeats = *heartbeats});
     cluster::PeerDispatch dispatch;
     replication->serve(dispatch);
     relays->serve(dispatch);
@@ -160,6 +159,7 @@ class Member {
     sim::run(shared_.world, executor, scope->close());
     sim::run(shared_.world, executor, peer->close());
     registry.reset();
+    plane.reset();
     redirects.reset();
     client_urls.reset();
     prober.reset();
@@ -240,6 +240,7 @@ class Member {
   std::unique_ptr<PeerProber> prober;
   std::unique_ptr<cluster::ClientUrlMonitor> client_urls;
   std::unique_ptr<cluster::RedirectSelector> redirects;
+  std::unique_ptr<BlobPlane> plane;
   std::unique_ptr<RegistryService> registry;
 
  private:

@@ -6,10 +6,14 @@
 
 #include "base/mutant.h"
 #include "io/scope.h"
+#include "io/wait.h"
 #include "registry/permissions.h"
+#include "registry/plane/staged_file.h"
 
 namespace hansa::registry {
 namespace {
+
+constexpr io::Duration session_poll_interval = std::chrono::milliseconds(50);
 
 Error unknown_upload() {
   return make_error(ErrorCode::not_found, Subject::upload,
@@ -46,9 +50,20 @@ std::uint64_t max_upload_size(const SessionOptions& options, const std::string& 
   return std::min(options.max_bytes, per_client);
 }
 
-io::Task<void> discard_expired(std::shared_ptr<UploadSession> session, Result<void>* outcome) {
+io::Task<void> discard_session(std::shared_ptr<UploadSession> session, Result<void>* outcome) {
   auto discarded = co_await session->discard();
   if (!discarded) *outcome = std::move(discarded);
+}
+
+// Every session is discarded even if another one fails, because a session that stayed acquired could neither be used
+// nor expire. They run in parallel because each may have to wait for an unresponsive peer or bucket.
+io::Task<Result<void>> discard_sessions(const std::vector<std::shared_ptr<UploadSession>>& sessions) {
+  Result<void> outcome;
+  io::TaskContext& context = co_await io::current_context();
+  io::TaskScope scope(context.executor());
+  for (const auto& session : sessions) scope.spawn("discard an upload", discard_session(session, &outcome));
+  co_await scope.join();
+  co_return outcome;
 }
 
 }  // namespace
@@ -76,11 +91,7 @@ io::Task<Result<UploadSessions::Handle>> UploadSessions::begin(oci::RepositoryNa
     HANSA_CO_CHECK(admit(session->client_));
     sessions_.emplace(id, session);
   }
-  // In a cluster the file must exist at once, because a session search checks for it (session_search.h). A single node
-  // creates it with the first bytes (ADR 13).
-  auto create =
-      options_.node.empty() ? deps_.blobs.reserve_staged(id, algorithm) : deps_.blobs.create_staged(id, algorithm);
-  auto staged = co_await std::move(create);
+  auto staged = co_await deps_.plane.stage(id, repository, algorithm);
   if (!staged) {
     erase(id);
     co_return staged.error();
@@ -99,7 +110,7 @@ io::Task<Result<UploadSessions::Handle>> UploadSessions::acquire(oci::Repository
     const MutexLock guard(mutex_);
     if (const auto done = finished_by_id_.find(id); done != finished_by_id_.end()) {
       auto finished = std::make_shared<UploadSession>(*this, deps_, id, std::string());
-      finished->digest_ = done->second;
+      finished->stored_.digest = done->second;
       finished->state_ = UploadSession::State::finished;
       co_return Handle(*this, std::move(finished));
     }
@@ -118,7 +129,7 @@ io::Task<Result<UploadSessions::Handle>> UploadSessions::acquire(oci::Repository
   }
   if (reopen) {
     // The id is valid but unknown to this process, so the session may date from before a restart.
-    auto staged = co_await deps_.blobs.reopen_staged(id, *algorithm);
+    auto staged = co_await deps_.plane.reopen_staged(id, *algorithm);
     if (!staged) {
       erase(id);
       if (staged.error().code == ErrorCode::not_found) co_return unknown_upload();
@@ -245,7 +256,7 @@ Result<void> UploadSessions::adopt(std::string id, std::string client, std::shar
   if (session) return make_error(ErrorCode::conflict, Subject::upload, "this upload is already open on this node");
   session = std::make_shared<UploadSession>(*this, deps_, std::move(id), std::move(client));
   session_quota_.add(session->client_);
-  session->open(std::move(staged));
+  session->open(std::make_shared<StagedFile>(std::move(staged), deps_.relaying->buffers));
   session->usage_.size_at_release = session->size();
   set_charge(*session, session->size());
   session->term_ = term;
@@ -310,13 +321,30 @@ io::Task<Result<void>> UploadSessions::persist() {
       empty.emplace_back(*this, session);
     }
   }
-  for (const Handle& session : empty) HANSA_CO_CHECK(co_await session->staged_->append({}));
+  for (const Handle& session : empty) HANSA_CO_CHECK(co_await session->staged_->persist());
   co_return Result<void>{};
+}
+
+io::Task<Result<void>> UploadSessions::discard_all() {
+  std::vector<std::shared_ptr<UploadSession>> idle;
+  {
+    const MutexLock guard(mutex_);
+    for (const auto& [id, session] : sessions_) {
+      if (!std::exchange(session->usage_.acquired, true)) idle.push_back(session);
+    }
+  }
+  co_return co_await discard_sessions(idle);
+}
+
+io::Task<void> UploadSessions::await_none_open(io::Duration limit) {
+  for (io::Duration waited{}; waited < limit && open_count() > 0; waited += session_poll_interval) {
+    if (!co_await io::sleep_for(session_poll_interval)) co_return;
+  }
 }
 
 io::Task<Result<std::size_t>> UploadSessions::expire() {
   const blob::TickNumber now = deps_.catalog.newest_tick();
-  HANSA_CO_TRY(const auto staged, co_await deps_.blobs.list_staged());
+  HANSA_CO_TRY(const auto staged, co_await deps_.plane.list_staged());
   std::vector<std::shared_ptr<UploadSession>> expired;
   {
     const MutexLock guard(mutex_);
@@ -344,14 +372,7 @@ io::Task<Result<std::size_t>> UploadSessions::expire() {
     }
     orphans_ = std::move(remaining);
   }
-  // Every session is discarded even if another one fails, because a session that stayed acquired could neither be used
-  // nor expire. They run in parallel because each may have to wait for an unresponsive peer.
-  Result<void> outcome;
-  io::TaskContext& context = co_await io::current_context();
-  io::TaskScope scope(context.executor());
-  for (const auto& session : expired) scope.spawn("expire an upload", discard_expired(session, &outcome));
-  co_await scope.join();
-  if (!outcome) co_return outcome.error();
+  HANSA_CO_CHECK(co_await discard_sessions(expired));
   co_return expired.size();
 }
 

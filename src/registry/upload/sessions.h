@@ -25,7 +25,6 @@
 #include "base/per_client_quota.h"
 #include "io/log_rate_limiter.h"
 #include "registry/upload/session_ids.h"
-#include "registry/upload/upload_buffers.h"
 #include "registry/upload/upload_session.h"
 
 namespace hansa::registry {
@@ -109,6 +108,12 @@ class UploadSessions {
   // Creates the staged files of empty sessions, so that they too can be resumed after a restart.
   io::Task<Result<void>> persist();
 
+  // Discards all sessions that no request is using.
+  io::Task<Result<void>> discard_all();
+
+  // Waits until no session is open, for at most `limit`.
+  io::Task<void> await_none_open(io::Duration limit);
+
   // Discards idle sessions and orphaned staged files, and returns their number.
   io::Task<Result<std::size_t>> expire();
 
@@ -138,7 +143,6 @@ class UploadSessions {
   void remember_finished(UploadSession& session);
   void erase(const std::string& id);
   void release(UploadSession& session);
-  UploadBuffers& buffers() { return buffers_; }
 
   Result<void> admit(const std::string& client) HANSA_REQUIRES(mutex_);
   // Sets the session's charge without checking the limits.
@@ -149,7 +153,6 @@ class UploadSessions {
   const SessionDependencies deps_;
   const SessionOptions options_;
   const SessionIds ids_;
-  UploadBuffers buffers_;
   mutable Mutex mutex_;
   std::map<std::string, std::shared_ptr<UploadSession>> sessions_ HANSA_GUARDED_BY(mutex_);
   PerClientQuota session_quota_ HANSA_GUARDED_BY(mutex_);

@@ -44,7 +44,7 @@ class UploadReplica {
     io::TaskScope scope_;
   };
 
-  // `relays` is null on a single node, where begin() and catch_up() must not be called.
+  // `relays` is null unless uploads are relayed. begin() and catch_up() must then not be called.
   explicit UploadReplica(cluster::Relays* relays) : relays_(relays) {}
 
   // Returns true if there is a relay and it has not failed.

@@ -141,12 +141,28 @@ io::Task<ForwardResult> forward_request(io::PeerNetwork& peers, io::NodeId owner
                           .body_consumed = progress.consumed};
 }
 
+bool is_live_member(const cluster::Membership& members, const io::NodeId& node) {
+  return std::ranges::any_of(members.members(),
+                             [&node](const cluster::MemberState& member) { return member.id == node && member.alive; });
+}
+
+// Returns true if another node responds at the address of `node`, whose process has therefore ended.
+bool is_replaced(const UploadRouter::Cluster& cluster, const io::NodeId& node) {
+  const auto members = cluster.members.members();
+  const auto old = std::ranges::find(members, node, &cluster::MemberState::id);
+  if (old == members.end() || old->record.addresses.peer.empty() || cluster.heartbeats.fresh(node)) return false;
+  return std::ranges::any_of(members, [&](const cluster::MemberState& other) {
+    return other.id != node && other.record.addresses.peer == old->record.addresses.peer &&
+           (other.id == cluster.members.self() || cluster.heartbeats.fresh(other.id));
+  });
+}
+
 }  // namespace
 
 io::Task<Result<UploadStatus>> UploadRouter::begin(auth::Access who, oci::RepositoryName repository,
                                                    oci::Algorithm algorithm) {
   HANSA_CO_TRY(auto opened, co_await local_.begin(std::move(who), std::move(repository), algorithm));
-  if (cluster_) HANSA_CO_CHECK(co_await cluster_->handover.place_new(opened.session));
+  if (failover_) HANSA_CO_CHECK(co_await failover_->handover.place_new(opened.session));
   co_return opened;
 }
 
@@ -191,12 +207,16 @@ io::Task<Result<UploadStatus>> UploadRouter::route(auth::Access who, UploadReque
   HANSA_CO_CHECK(require(who, auth::Action::create, request.repository));
   request.user = who.identity().user;
   std::shared_ptr<const void> pinned;
-  if (cluster_) {
-    HANSA_CO_TRY(pinned, co_await cluster_->handover.pin(request.session));
+  if (failover_) {
+    HANSA_CO_TRY(pinned, co_await failover_->handover.pin(request.session));
   }
   if (cluster_ && !sessions_.find(request.session)) {
     if (auto opened_by = sessions_.ids().opened_by(request.repository, request.user, request.session)) {
-      co_return co_await route_to_owner(std::move(request), body, io::NodeId(*std::move(opened_by)));
+      io::NodeId opener(*std::move(opened_by));
+      if (failover_) co_return co_await route_to_owner(std::move(request), body, std::move(opener));
+      if (opener != cluster_->members.self()) {
+        co_return co_await route_to_opener(std::move(request), body, std::move(opener));
+      }
     }
   }
   io::MemorySource empty{ConstBytes{}};
@@ -213,7 +233,7 @@ io::Task<Result<std::optional<io::NodeId>>> UploadRouter::find_owner(const Uploa
                                                                      io::NodeId opened_by) {
   SessionSearch::Query query{
       .repository = request.repository, .user = request.user, .id = request.session, .opened_by = std::move(opened_by)};
-  auto owner = co_await cluster_->search.find(std::move(query));
+  auto owner = co_await failover_->search.find(std::move(query));
   if (owner) co_return std::optional(*std::move(owner));
   if (owner.error().code == ErrorCode::not_found) {
     HANSA_CO_TRY(const bool committed, co_await local_.is_already_committed(request));
@@ -226,7 +246,7 @@ io::Task<Result<std::optional<io::NodeId>>> UploadRouter::find_owner(const Uploa
 io::Task<Result<UploadStatus>> UploadRouter::route_to_owner(UploadRequest request, io::ByteSource* body,
                                                             io::NodeId opened_by) {
   const io::NodeId& self = cluster_->members.self();
-  SessionSearch& search = cluster_->search;
+  SessionSearch& search = failover_->search;
   auto owner = std::optional(search.hint(request.session).value_or(opened_by));
   if (!is_responsive(*owner)) owner.reset();
   io::MemorySource empty{ConstBytes{}};
@@ -258,12 +278,35 @@ io::Task<Result<UploadStatus>> UploadRouter::route_to_owner(UploadRequest reques
                        "the nodes do not yet agree on which of them owns this upload; try again later");
 }
 
+io::Task<Result<UploadStatus>> UploadRouter::route_to_opener(UploadRequest request, io::ByteSource* body,
+                                                             io::NodeId opened_by) {
+  // The view may not yet show a node that has just started.
+  if (!is_live_member(cluster_->members, opened_by)) HANSA_CO_CHECK(co_await cluster_->catalog.barrier());
+  if (is_live_member(cluster_->members, opened_by) && !is_replaced(*cluster_, opened_by)) {
+    auto result = co_await forward_request(cluster_->peers, opened_by, request, body);
+    if (result.reachable) co_return std::move(result.response);
+    // A node that has announced its shutdown and no longer responds will not come back under this id.
+    const bool stopped = cluster_->heartbeats.leaving(opened_by) && !cluster_->heartbeats.fresh(opened_by);
+    if (!stopped) {
+      HANSA_CO_CHECK(co_await cluster_->catalog.barrier());
+      if (is_live_member(cluster_->members, opened_by)) co_return std::move(result.response);
+    }
+  }
+  HANSA_CO_TRY(const bool committed, co_await local_.is_already_committed(request));
+  if (committed) co_return UploadStatus{.session = std::move(request.session), .received = 0};
+  co_return make_error(ErrorCode::not_found, Subject::upload,
+                       "this upload ended with the node " + opened_by.value() + " that received it; start a new one");
+}
+
 io::Task<Result<io::PeerResponse>> UploadRouter::on_forwarded(UploadVerb verb, io::PeerRequest peer_request) {
   HANSA_CO_TRY(auto request, decode_upload_request(verb, peer_request.arguments));
   if (!peer_request.body) peer_request.body = std::make_shared<io::MemorySource>(ConstBytes{});
-  HANSA_CO_TRY(const auto pinned, co_await cluster_->handover.pin(request.session));
+  std::shared_ptr<const void> pinned;
+  if (failover_) {
+    HANSA_CO_TRY(pinned, co_await failover_->handover.pin(request.session));
+  }
   auto opened_by = sessions_.ids().opened_by(request.repository, request.user, request.session);
-  if (opened_by && !sessions_.find(request.session)) {
+  if (failover_ && opened_by && !sessions_.find(request.session)) {
     // A forwarded request is never forwarded again. This node only reports the owner to the sender.
     HANSA_CO_TRY(const auto owner, co_await find_owner(request, io::NodeId(*std::move(opened_by))));
     if (!owner) co_return received_response(0);
@@ -281,11 +324,12 @@ void UploadRouter::serve(cluster::PeerDispatch& dispatch) {
     dispatch.on(std::string(wire_name(verb)),
                 [this, verb](io::NodeId, io::PeerRequest request) { return on_forwarded(verb, std::move(request)); });
   }
+  if (!failover_) return;
   dispatch.on("upload.find",
-              [this](io::NodeId, io::PeerRequest request) { return cluster_->search.on_find(std::move(request)); });
+              [this](io::NodeId, io::PeerRequest request) { return failover_->search.on_find(std::move(request)); });
   dispatch.on("upload.adopt",
-              [this](io::NodeId, io::PeerRequest request) { return cluster_->handover.on_adopt(std::move(request)); });
-  cluster_->relays.set_conflict_check([this](io::NodeId from, std::string id, std::uint64_t term) {
+              [this](io::NodeId, io::PeerRequest request) { return failover_->handover.on_adopt(std::move(request)); });
+  failover_->relays.set_conflict_check([this](io::NodeId from, std::string id, std::uint64_t term) {
     return sessions_.yield_to(std::move(from), std::move(id), term);
   });
 }

@@ -1,8 +1,9 @@
 // UploadRouter delivers each request for an existing upload session to the node that owns the session.
 //
 // The node that receives a request from the client checks the permissions. If it does not own the session, it forwards
-// the request with the user's name, and the owner trusts that name. If the last known owner does not respond,
-// SessionSearch chooses a new one. See docs/design/replication.md.
+// the request with the user's name, and the owner trusts that name. If uploads are relayed and the last known
+// owner does not respond, SessionSearch chooses a new one (docs/design/replication.md). Otherwise a session stays with
+// the node that opened it, and ends with that node.
 //
 // Thread safety: all methods may be called concurrently. The dependencies must outlive the router.
 #pragma once
@@ -18,16 +19,20 @@ namespace hansa::registry {
 class UploadRouter {
  public:
   struct Cluster {
+    catalog::Catalog& catalog;
     io::PeerNetwork& peers;
     const cluster::Membership& members;
     const cluster::HeartbeatMonitor& heartbeats;
+  };
+  struct Failover {
     cluster::Relays& relays;
     SessionSearch& search;
     SessionHandover& handover;
   };
-  // Without `cluster`, all requests go to `local`.
-  UploadRouter(UploadService& local, UploadSessions& sessions, std::optional<Cluster> cluster)
-      : local_(local), sessions_(sessions), cluster_(cluster) {}
+  // Without `cluster`, all requests go to `local`. `failover` requires `cluster`.
+  UploadRouter(UploadService& local, UploadSessions& sessions, std::optional<Cluster> cluster,
+               std::optional<Failover> failover)
+      : local_(local), sessions_(sessions), cluster_(cluster), failover_(failover) {}
 
   // These methods implement Registry::begin_upload(), upload_status(), append_upload(), finish_upload() and
   // cancel_upload().
@@ -46,6 +51,8 @@ class UploadRouter {
   // Checks the permissions, sets `request.user` and executes the request on the owner. `body` may be null.
   io::Task<Result<UploadStatus>> route(auth::Access who, UploadRequest request, io::ByteSource* body);
   io::Task<Result<UploadStatus>> route_to_owner(UploadRequest request, io::ByteSource* body, io::NodeId opened_by);
+  // Routes a request for a session of another node that cannot move.
+  io::Task<Result<UploadStatus>> route_to_opener(UploadRequest request, io::ByteSource* body, io::NodeId opened_by);
   // Searches for the session's owner. Returns nullopt if there is none because the upload is already committed.
   io::Task<Result<std::optional<io::NodeId>>> find_owner(const UploadRequest& request, io::NodeId opened_by);
   io::Task<Result<io::PeerResponse>> on_forwarded(UploadVerb verb, io::PeerRequest peer_request);
@@ -54,6 +61,7 @@ class UploadRouter {
   UploadService& local_;
   UploadSessions& sessions_;
   const std::optional<Cluster> cluster_;
+  const std::optional<Failover> failover_;
 };
 
 }  // namespace hansa::registry

@@ -35,13 +35,9 @@ io::Task<Result<UploadStatus>> UploadService::begin(auth::Access who, oci::Repos
 io::Task<Result<void>> UploadService::push(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                            io::ByteSource& body) {
   HANSA_CO_TRY(const auto session, co_await open_session(std::move(who), repository, digest.algorithm()));
-  auto appended = co_await session->append({.range = {}, .final_digest = digest, .resumable = false}, body);
-  Result<void> outcome;
-  if (appended) {
-    outcome = co_await session->commit(std::move(repository), digest, *std::move(appended));
-  } else {
-    outcome = std::move(appended).error();
-  }
+  auto outcome = co_await session->append(
+      {.repository = repository, .range = {}, .final_digest = digest, .resumable = false}, body);
+  if (outcome) outcome = co_await session->commit(std::move(repository), digest);
   if (!outcome) {
     // The client does not know the session id, so it cannot resume.
     auto discarded = co_await session->discard();
@@ -76,7 +72,8 @@ io::Task<Result<UploadStatus>> UploadService::append(const UploadRequest& reques
   HANSA_CO_TRY(const auto session, co_await deps_.sessions.acquire(request.repository, request.user, request.session));
   if (!session->is_staged()) co_return already_finished();
   HANSA_CO_CHECK(co_await check_still_owner(*session, request));
-  HANSA_CO_CHECK(co_await session->append({.range = request.range, .final_digest = {}}, body));
+  HANSA_CO_CHECK(
+      co_await session->append({.repository = request.repository, .range = request.range, .final_digest = {}}, body));
   co_return session_status(*session);
 }
 
@@ -90,17 +87,17 @@ io::Task<Result<void>> UploadService::finish(const UploadRequest& request, io::B
     if (committed) co_return Result<void>{};
   }
   HANSA_CO_TRY(const auto session, std::move(acquired));
-  UploadSession::DeferredBytes deferred;
   if (session->is_staged()) {
     HANSA_CO_CHECK(co_await check_still_owner(*session, request));
-    auto appended = co_await session->append({.range = request.range, .final_digest = digest}, body);
+    auto appended = co_await session->append(
+        {.repository = request.repository, .range = request.range, .final_digest = digest}, body);
     if (!appended && appended.error().code == ErrorCode::range &&
         session->state() == SessionState::offset_unconfirmed) {
       // This session may be the leftover replica of a finished upload whose PUT the client is repeating (H12).
       HANSA_CO_TRY(const bool committed, co_await is_already_committed(request));
       if (committed) co_return co_await session->discard();
     }
-    HANSA_CO_TRY(deferred, std::move(appended));
+    HANSA_CO_CHECK(std::move(appended));
   } else if (session->digest() != digest) {
     co_return make_error(ErrorCode::not_found, Subject::upload,
                          "this upload already finished with the digest " + session->digest().text());
@@ -111,7 +108,7 @@ io::Task<Result<void>> UploadService::finish(const UploadRequest& request, io::B
     co_return make_error(ErrorCode::not_found, Subject::upload,
                          "this upload is already finished, and its blob has since been deleted");
   }
-  auto outcome = co_await session->commit(request.repository, digest, std::move(deferred));
+  auto outcome = co_await session->commit(request.repository, digest);
   if (outcome || !session->is_staged()) co_return outcome;
   co_return co_await handle_store_failure(*session, request, std::move(outcome).error());
 }
@@ -171,7 +168,7 @@ io::Task<Result<bool>> UploadService::is_already_committed(const UploadRequest& 
   if (!renewed && renewed.error().code != ErrorCode::not_found) co_return std::move(renewed).error();
   if (!renewed) co_return false;
   // A 201 promises that the data exists (P1), and this upload may have been meant to restore lost data.
-  HANSA_CO_TRY(const bool available, co_await deps_.opener.is_available(*request.digest));
+  HANSA_CO_TRY(const bool available, co_await deps_.plane.is_available(request.repository, *request.digest));
   if (available) co_return true;
   co_return make_error(ErrorCode::unavailable, Subject::blob,
                        "this upload has ended, and the data of " + request.digest->text() +

@@ -4,7 +4,7 @@
 // Thread safety: all methods may be called concurrently. The dependencies must outlive the service.
 #pragma once
 
-#include "registry/blob_opener.h"
+#include "cluster/replication/quorum_writer.h"
 #include "registry/upload/session_search.h"
 #include "registry/upload/sessions.h"
 #include "registry/upload/upload_request.h"
@@ -16,9 +16,9 @@ class UploadService {
   struct Dependencies {
     catalog::Catalog& catalog;
     UploadSessions& sessions;
-    BlobOpener& opener;
-    SessionSearch* search;          // Null on a single node.
-    cluster::QuorumWriter* writer;  // Null on a single node.
+    BlobPlane& plane;
+    SessionSearch* search;          // Null unless uploads are relayed.
+    cluster::QuorumWriter* writer;  // Null unless uploads are relayed.
     Logger& log;
   };
   explicit UploadService(Dependencies deps) : deps_(deps) {}

@@ -14,7 +14,18 @@ io::Task<void> finish_relay(std::shared_ptr<cluster::Relay> relay, oci::Digest d
 
 }  // namespace
 
-void UploadSession::open(std::shared_ptr<blob::StagedBlob> staged) {
+// Charges a request body to the quotas as it is read.
+class UploadSession::ChargedBody final : public io::ByteSource {
+ public:
+  ChargedBody(UploadSession& session, io::ByteSource& body) : session_(session), body_(body) {}
+  io::Task<Result<std::size_t>> read(Bytes out) override { return session_.read_within_quota(body_, out); }
+
+ private:
+  UploadSession& session_;
+  io::ByteSource& body_;
+};
+
+void UploadSession::open(std::shared_ptr<StagedContent> staged) {
   staged_ = std::move(staged);
   state_ = State::receiving;
 }
@@ -38,10 +49,10 @@ cluster::RelayedUpload UploadSession::relayed_upload(bool resumable) const {
   return {.id = id_, .algorithm = staged_->algorithm(), .term = term_, .keep = resumable};
 }
 
-io::Task<Result<UploadSession::DeferredBytes>> UploadSession::append(AppendOptions options, io::ByteSource& body) {
+io::Task<Result<void>> UploadSession::append(AppendOptions options, io::ByteSource& body) {
   const bool has_range = options.range.has_value();
   if (state_ == State::first_body_interrupted) {
-    if (!has_range) HANSA_CO_CHECK(co_await restart());
+    if (!has_range) HANSA_CO_CHECK(co_await restart(options.repository));
     state_ = State::receiving;
   } else if (state_ == State::later_body_interrupted) {
     state_ = has_range ? State::receiving : State::offset_unconfirmed;
@@ -56,18 +67,22 @@ io::Task<Result<UploadSession::DeferredBytes>> UploadSession::append(AppendOptio
     confirm_offset();
   }
   auto appended = co_await replicate_body(std::move(options), body);
+  if (!appended && is_staged() && !staged_->usable() && !deps_.plane.traits().staging_survives_restart) {
+    // Bytes that the client need not send again are lost, so it cannot resume.
+    HANSA_CO_CHECK(co_await discard());
+  }
   if (!appended && !has_range && is_staged() && size() != start) {
     state_ = start == 0 ? State::first_body_interrupted : State::later_body_interrupted;
   }
   co_return appended;
 }
 
-io::Task<Result<UploadSession::DeferredBytes>> UploadSession::replicate_body(AppendOptions options,
-                                                                             io::ByteSource& body) {
-  if (clustered() && !replica_.healthy()) {
+io::Task<Result<void>> UploadSession::replicate_body(AppendOptions options, io::ByteSource& body) {
+  if (relayed() && !replica_.healthy()) {
     replica_.release();
     // If this node already has the blob, its peers usually have it too. The commit will ask them.
-    const bool exists = options.final_digest && size() == 0 && (co_await deps_.blobs.stat(*options.final_digest));
+    const bool exists =
+        options.final_digest && size() == 0 && (co_await deps_.relaying->blobs.stat(*options.final_digest));
     if (!exists) replica_.begin(relayed_upload(options.resumable));
   }
   // The 202 for a chunk promises that two nodes have its bytes, however few they are. A short final body is cheaper to
@@ -76,10 +91,14 @@ io::Task<Result<UploadSession::DeferredBytes>> UploadSession::replicate_body(App
   io::TaskContext& context = co_await io::current_context();
   UploadReplica::Stream relay(replica_, relayed_upload(options.resumable), deps_.catalog, context.executor(), size(),
                               is_final ? cluster::min_relay_size : 1);
-  auto outcome = co_await copy_body(options, body, relay);
+  // With a range, the size is checked below and must therefore be exact.
+  StagedContent::Append staging{.final_digest = options.range ? std::nullopt : options.final_digest};
+  if (relayed()) staging.relay = [&relay](ConstBytes bytes, std::uint64_t size) { return relay.write(bytes, size); };
+  ChargedBody charged(*this, body);
+  auto outcome = co_await staged_->append(charged, std::move(staging));
   // The peer needs the bytes after an error too, because the client may resume from them.
   co_await relay.close();
-  if (clustered()) {
+  if (relayed()) {
     if (outcome && !is_final) co_await replica_.catch_up(relayed_upload(true), size());
     if (replica_.superseded()) HANSA_CO_CHECK(co_await abandon());
     if (context.cancelled()) {
@@ -94,38 +113,6 @@ io::Task<Result<UploadSession::DeferredBytes>> UploadSession::replicate_body(App
   co_return outcome;
 }
 
-io::Task<Result<UploadSession::DeferredBytes>> UploadSession::copy_body(const AppendOptions& options,
-                                                                        io::ByteSource& body,
-                                                                        UploadReplica::Stream& relay) {
-  blob::StagedBlob& staged = *staged_;
-  const auto buffer = table_.buffers().take();
-  // A single node fills whole buffers and writes them with direct I/O (ADR 12). In a cluster, peers are waiting for the
-  // bytes and will read them soon, so they go to the page cache at once.
-  const bool batch = !clustered();
-  while (true) {
-    // The write ends at a block boundary of the file, so that the next one is aligned.
-    const Bytes space = buffer.bytes().first(buffer.bytes().size() - staged.size() % direct_alignment);
-    std::size_t buffered = 0;
-    Result<std::size_t> count;
-    do {
-      count = co_await read_within_quota(body, space.subspan(buffered));
-      buffered += count.value_or(0);
-    } while (batch && count.value_or(0) > 0 && buffered < space.size());
-    const Bytes bytes = space.first(buffered);
-    const bool whole_body = batch && staged.size() == 0 && count && *count == 0;
-    if (whole_body && options.final_digest && !options.range && buffered <= blob::chunk_size) {
-      co_return DeferredBytes(as_text(bytes));
-    }
-    if (buffered > 0) {
-      auto write = batch && buffered == large_upload_buffer ? staged.append_direct(bytes) : staged.append(bytes);
-      HANSA_CO_CHECK(co_await std::move(write));
-      co_await relay.write(bytes, staged.size());
-    }
-    if (!count) co_return std::move(count).error();
-    if (*count == 0) co_return DeferredBytes();
-  }
-}
-
 io::Task<Result<std::size_t>> UploadSession::read_within_quota(io::ByteSource& body, Bytes out) {
   HANSA_CO_TRY(const std::size_t count, co_await body.read(out));
   if (count == 0) co_return count;
@@ -136,61 +123,53 @@ io::Task<Result<std::size_t>> UploadSession::read_within_quota(io::ByteSource& b
   co_return std::move(charged).error();
 }
 
-io::Task<Result<void>> UploadSession::commit(oci::RepositoryName repository, oci::Digest digest,
-                                             DeferredBytes deferred) {
-  auto obtain_receipts = state_ == State::stored ? renew_stored() : store(std::move(digest), std::move(deferred));
-  HANSA_CO_TRY(auto stored, co_await std::move(obtain_receipts));
-  HANSA_CO_CHECK(co_await deps_.committer.link(std::move(repository), std::move(stored)));
+io::Task<Result<void>> UploadSession::commit(oci::RepositoryName repository, oci::Digest digest) {
+  auto obtain = state_ == State::stored ? renew_stored() : store(std::move(digest));
+  HANSA_CO_TRY(auto stored, co_await std::move(obtain));
+  HANSA_CO_CHECK(co_await deps_.plane.link(std::move(repository), std::move(stored)));
   if (mutant(Mutant::finished_upload_forgotten)) co_return co_await discard();
   state_ = State::finished;
   table_.remember_finished(*this);
   co_return Result<void>{};
 }
 
-io::Task<Result<StoredBlob>> UploadSession::store(oci::Digest digest, DeferredBytes deferred) {
+io::Task<Result<StoredBlob>> UploadSession::store(oci::Digest digest) {
   const auto relay = replica_.release();
-  const std::uint64_t total_size = size() + deferred.size();
   std::optional<catalog::ReplicaReceipt> relay_receipt;
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
   if (relay && relay->good()) scope.spawn("finish a relay", finish_relay(relay, digest, size(), &relay_receipt));
-  auto finish = deferred.empty() ? deps_.blobs.finish(staged_, digest)
-                                 : deps_.blobs.finish_with(staged_, std::move(deferred), digest);
-  auto receipt = co_await std::move(finish);
+  auto stored = co_await deps_.plane.store(*staged_, std::move(digest));
   co_await scope.join();
-  if (!receipt) co_return std::move(receipt).error();
+  if (!stored) co_return stored;
   staged_.reset();
-  digest_ = digest;
-  stored_size_ = total_size;
+  stored_ = *stored;
   state_ = State::stored;
-  co_return StoredBlob{.digest = std::move(digest),
-                       .size = total_size,
-                       .local_receipt = std::move(*receipt),
-                       .relay_receipt = std::move(relay_receipt)};
+  if (relay_receipt) std::get<DiskCopies>(stored->where).relayed = std::move(relay_receipt);
+  co_return stored;
 }
 
 io::Task<Result<StoredBlob>> UploadSession::renew_stored() {
-  auto receipt = co_await deps_.blobs.renew_receipt(digest_);
-  if (!receipt && receipt.error().code == ErrorCode::not_found) {
+  auto renewed = co_await deps_.plane.renew(stored_);
+  if (!renewed && renewed.error().code == ErrorCode::not_found) {
     // The blob was never linked, so the sweep has removed it.
     HANSA_CO_CHECK(co_await discard());
     co_return make_error(ErrorCode::not_found, Subject::upload,
                          "this upload was not committed in time and was garbage-collected; start a new upload");
   }
-  if (!receipt) co_return receipt.error();
-  co_return StoredBlob{.digest = digest_, .size = stored_size_, .local_receipt = std::move(*receipt)};
+  co_return renewed;
 }
 
-io::Task<Result<void>> UploadSession::restart() {
+io::Task<Result<void>> UploadSession::restart(const oci::RepositoryName& repository) {
   const oci::Algorithm algorithm = staged_->algorithm();
   close();
   co_await replica_.drop();
-  const auto removed = co_await deps_.blobs.discard_staged(id_);
+  const auto removed = co_await deps_.plane.discard_staged(id_);
   if (!removed) {
     table_.erase(id_);
     co_return removed;
   }
-  auto staged = co_await deps_.blobs.create_staged(id_, algorithm);
+  auto staged = co_await deps_.plane.stage(id_, repository, algorithm);
   if (!staged) {
     table_.erase(id_);
     co_return std::move(staged).error();
@@ -203,7 +182,7 @@ io::Task<Result<void>> UploadSession::restart() {
 io::Task<Result<void>> UploadSession::discard() {
   close();
   co_await replica_.drop();
-  auto removed = co_await deps_.blobs.discard_staged(id_);
+  auto removed = co_await deps_.plane.discard_staged(id_);
   // The session stays in the table until now, so that no other request can reopen the file. The caller's reference
   // keeps this object alive.
   table_.erase(id_);

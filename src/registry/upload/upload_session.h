@@ -1,5 +1,6 @@
-// UploadSession is one blob upload on the node that owns it. append() writes request bodies to a staged file and relays
-// them to a peer. commit() turns the staged file into a blob and links it to the repository.
+// UploadSession is one blob upload on the node that owns it. append() stages request bodies in the blob plane and,
+// on replicated disks, relays them to a peer. commit() turns the staged bytes into a blob and links it to the
+// repository.
 //
 // Thread safety: a request must acquire the session from UploadSessions, which grants it to one request at a time.
 #pragma once
@@ -10,7 +11,7 @@
 
 #include "base/log.h"
 #include "io/random.h"
-#include "registry/committer.h"
+#include "registry/plane/blob_plane.h"
 #include "registry/registry.h"
 #include "registry/upload/upload_replica.h"
 
@@ -21,9 +22,8 @@ class UploadSessions;
 // The dependencies shared by all sessions of a node. They must outlive the sessions.
 struct SessionDependencies {
   catalog::Catalog& catalog;
-  blob::BlobStore& blobs;
-  Committer& committer;
-  cluster::Relays* relays;  // Null on a single node.
+  BlobPlane& plane;
+  const UploadRelaying* relaying;  // Null unless the plane relays uploads.
   io::Random& random;
   Logger& log;
 };
@@ -46,13 +46,14 @@ class UploadSession {
     // The client may assume another offset than the staged size, for example after a takeover. Bytes without a range
     // are rejected.
     offset_unconfirmed,
-    // The blob is in the blob store, but is not yet known to be linked to the repository.
+    // The plane has stored the blob, but it is not yet known to be linked to the repository.
     stored,
     // The blob is linked. The session is remembered for a while, so that a repeated PUT succeeds.
     finished,
   };
 
   struct AppendOptions {
+    const oci::RepositoryName& repository;
     std::optional<ChunkRange> range;
     // The digest of the whole blob. It is set if this body is the last, and commit() must then follow.
     std::optional<oci::Digest> final_digest;
@@ -60,13 +61,13 @@ class UploadSession {
     bool resumable = true;
   };
 
-  // The bytes that append() has left for commit() to write. If a small blob arrives entirely in the last request, it is
-  // written and synced in one step (ADR 13). In all other cases the string is empty.
-  using DeferredBytes = std::string;
-
   // `client` is the quota_key() to which the session is charged.
   UploadSession(UploadSessions& table, const SessionDependencies& deps, std::string id, std::string client)
-      : table_(table), deps_(deps), id_(std::move(id)), client_(std::move(client)), replica_(deps.relays) {}
+      : table_(table),
+        deps_(deps),
+        id_(std::move(id)),
+        client_(std::move(client)),
+        replica_(deps.relaying != nullptr ? &deps.relaying->relays : nullptr) {}
 
   const std::string& id() const { return id_; }
   const std::string& client() const { return client_; }
@@ -79,22 +80,22 @@ class UploadSession {
   oci::Algorithm algorithm() const { return staged_->algorithm(); }
   cluster::RelayedUpload relayed_upload(bool resumable) const;
   // Returns the number of bytes received.
-  std::uint64_t size() const { return staged_ ? staged_->size() : stored_size_; }
+  std::uint64_t size() const { return staged_ ? staged_->size() : stored_.size; }
   // Returns the number of bytes received before the current request.
   std::uint64_t size_before_request() const { return usage_.size_at_release; }
   // Returns the digest of the blob. Requires the state stored or finished.
-  const oci::Digest& digest() const { return digest_; }
+  const oci::Digest& digest() const { return stored_.digest; }
   // Returns the ownership term, which increases when a node takes over the session (session_search.h).
   std::uint64_t term() const { return term_; }
   UploadReplica& replica() { return replica_; }
 
   // Appends a request body. Bytes that arrived before an error are kept. Fails with ErrorCode::range if the body does
   // not continue at size(), or may not. Requires is_staged().
-  io::Task<Result<DeferredBytes>> append(AppendOptions options, io::ByteSource& body);
+  io::Task<Result<void>> append(AppendOptions options, io::ByteSource& body);
 
   // Verifies the digest, stores the blob and links it to the repository. After an error the call may be repeated unless
   // the session is closed. The session is still staged if the blob could not be stored.
-  io::Task<Result<void>> commit(oci::RepositoryName repository, oci::Digest digest, DeferredBytes deferred);
+  io::Task<Result<void>> commit(oci::RepositoryName repository, oci::Digest digest);
 
   // Records that the client knows the current size, so that a body without a range is appended again.
   void confirm_offset();
@@ -110,6 +111,7 @@ class UploadSession {
 
  private:
   friend class UploadSessions;
+  class ChargedBody;
 
   // The table's bookkeeping, which it modifies under its mutex.
   struct Usage {
@@ -120,21 +122,18 @@ class UploadSession {
     std::uint64_t charged_bytes = 0;  // The bytes that count against the quotas.
   };
 
-  bool clustered() const { return deps_.relays != nullptr; }
-  void open(std::shared_ptr<blob::StagedBlob> staged);
+  bool relayed() const { return deps_.relaying != nullptr; }
+  void open(std::shared_ptr<StagedContent> staged);
   void close();
   // Replaces the staged file by an empty one.
-  io::Task<Result<void>> restart();
-  // Runs copy_body() with a relay to a peer.
-  io::Task<Result<DeferredBytes>> replicate_body(AppendOptions options, io::ByteSource& body);
-  // Copies the body to the staged file and to `relay`.
-  io::Task<Result<DeferredBytes>> copy_body(const AppendOptions& options, io::ByteSource& body,
-                                            UploadReplica::Stream& relay);
+  io::Task<Result<void>> restart(const oci::RepositoryName& repository);
+  // Stages the body, and relays it to a peer if the plane does that.
+  io::Task<Result<void>> replicate_body(AppendOptions options, io::ByteSource& body);
   // Reads the next bytes of the body and charges them to the quotas.
   io::Task<Result<std::size_t>> read_within_quota(io::ByteSource& body, Bytes out);
   // Verifies and syncs the staged file, here and on the peer in parallel.
-  io::Task<Result<StoredBlob>> store(oci::Digest digest, DeferredBytes deferred);
-  // Renews the receipt for a blob that an earlier commit() stored.
+  io::Task<Result<StoredBlob>> store(oci::Digest digest);
+  // Prepares a blob that an earlier commit() stored for another attempt.
   io::Task<Result<StoredBlob>> renew_stored();
 
   UploadSessions& table_;
@@ -142,9 +141,8 @@ class UploadSession {
   const std::string id_;
   const std::string client_;
   State state_ = State::closed;
-  std::shared_ptr<blob::StagedBlob> staged_;
-  oci::Digest digest_;
-  std::uint64_t stored_size_ = 0;
+  std::shared_ptr<StagedContent> staged_;
+  StoredBlob stored_;  // Valid in the states stored and finished.
   UploadReplica replica_;
   std::uint64_t term_ = 0;
   Usage usage_;

@@ -1,4 +1,4 @@
-#include "registry/upload/upload_buffers.h"
+#include "registry/plane/upload_buffers.h"
 
 #include <gtest/gtest.h>
 

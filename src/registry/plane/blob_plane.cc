@@ -1,0 +1,24 @@
+#include "registry/plane/blob_plane.h"
+
+#include <utility>
+
+namespace hansa::registry {
+
+io::Task<Result<std::optional<PlaneRedirect>>> BlobPlane::redirect(catalog::Snapshot, BlobRead, const BlobPull&) {
+  co_return std::optional<PlaneRedirect>();
+}
+
+io::Task<Result<void>> BlobPlane::link(oci::RepositoryName repository, StoredBlob stored) {
+  PlannerFactory make_planner = [repository = std::move(repository), digest = stored.digest,
+                                 size = stored.size](const Durability& durability) -> catalog::Planner {
+    catalog::LinkUpload upload{.repository = repository,
+                               .digest = digest,
+                               .size = size,
+                               .receipts = durability.receipts,
+                               .object = durability.object};
+    return [upload = std::move(upload)](const catalog::Planning& planning) { return plan_link(planning, upload); };
+  };
+  return commit(std::move(stored), std::move(make_planner), catalog::Weight::predictable);
+}
+
+}  // namespace hansa::registry

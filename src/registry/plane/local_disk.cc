@@ -1,0 +1,75 @@
+#include "registry/plane/local_disk.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace hansa::registry {
+namespace {
+
+constexpr int max_commit_attempts = 5;
+// This many bytes are verified before the response header is sent, so that damage at the start of a blob results in a
+// 503 and not in a dropped connection.
+constexpr std::uint64_t verified_prefix_size = 512 * KiB;
+
+}  // namespace
+
+std::uint64_t LocalDisk::verified_prefix(std::uint64_t length) {
+  return std::min(verified_prefix_size, length);
+}
+
+io::Task<BlobPlane::Opened> LocalDisk::open_range(BlobRead read) {
+  HANSA_CO_TRY(auto reader, co_await blobs_.open(read.digest));
+  const std::uint64_t prefix = verified_prefix(read.length);
+  if (!reader->is_verified(read.offset, prefix)) HANSA_CO_CHECK(co_await reader->verify(read.offset, prefix));
+  co_return reader;
+}
+
+io::Task<Result<bool>> LocalDisk::is_available(const oci::RepositoryName&, const oci::Digest& digest) {
+  const auto local = co_await blobs_.stat(digest);
+  if (!local && local.error().code != ErrorCode::not_found) co_return local.error();
+  co_return local.has_value();
+}
+
+io::Task<BlobPlane::Staged> LocalDisk::as_staged(io::Task<Result<std::shared_ptr<blob::StagedBlob>>> open_file) {
+  HANSA_CO_TRY(auto file, co_await std::move(open_file));
+  co_return std::shared_ptr<StagedContent>(std::make_shared<StagedFile>(std::move(file), buffers_));
+}
+
+io::Task<Result<StoredBlob>> LocalDisk::put(const oci::RepositoryName&, oci::Digest digest, std::string content) {
+  const std::uint64_t size = content.size();
+  HANSA_CO_TRY(auto receipt, co_await blobs_.put(digest, std::move(content)));
+  co_return StoredBlob{.digest = std::move(digest), .size = size, .where = DiskCopies{.local = std::move(receipt)}};
+}
+
+io::Task<Result<StoredBlob>> LocalDisk::renew(StoredBlob stored) {
+  HANSA_CO_TRY(auto receipt, co_await blobs_.renew_receipt(stored.digest));
+  stored.where = DiskCopies{.local = std::move(receipt)};
+  co_return stored;
+}
+
+io::Task<Result<std::vector<catalog::ReplicaReceipt>>> LocalDisk::collect_receipts(StoredBlob stored) {
+  blob::DurabilityReceipt& local = std::get<DiskCopies>(stored.where).local;
+  co_return std::vector<catalog::ReplicaReceipt>{
+      {.node = std::move(local.node), .disk = std::move(local.disk), .tick = local.tick}};
+}
+
+io::Task<Result<void>> LocalDisk::commit(StoredBlob stored, PlannerFactory make_planner, catalog::Weight weight) {
+  for (int attempt = 0; attempt < max_commit_attempts; ++attempt) {
+    HANSA_CO_TRY(auto receipts, co_await collect_receipts(stored));
+    auto submitted = co_await catalog_.submit(make_planner({.receipts = std::move(receipts)}), weight);
+    if (submitted) co_return Result<void>{};
+    if (submitted.error().code != ErrorCode::conflict) co_return submitted.error();
+    auto renewed = co_await renew(stored);
+    if (!renewed && renewed.error().code == ErrorCode::not_found) {
+      // Two GC ticks have passed since the fsync. Nothing referenced the blob yet, so the sweep removed it.
+      co_return make_error(
+          ErrorCode::unavailable, Subject::blob,
+          "the push of " + stored.digest.text() + " took so long that its data was garbage-collected; retry the push");
+    }
+    HANSA_CO_TRY(stored, std::move(renewed));
+  }
+  co_return make_error(ErrorCode::unavailable, "push not committed: replica acknowledgements expired " +
+                                                   std::to_string(max_commit_attempts) + " times; retry the push");
+}
+
+}  // namespace hansa::registry

@@ -1,0 +1,85 @@
+#include "registry/plane/replicated_disks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "io/wait.h"
+
+namespace hansa::registry {
+namespace {
+
+using LocalReplica = cluster::BlobFetcher::LocalReplica;
+
+// A missing blob of at least this size is sent to the client while it is still being fetched.
+constexpr std::uint64_t min_streamed_size = 1 * MiB;
+// How long is_available() waits for a peer to start sending the blob.
+constexpr io::Duration availability_timeout = std::chrono::seconds(2);
+
+// Consumes the snapshot, so that it is released before the caller waits for the network.
+Result<std::optional<cluster::RedirectSelector::Candidate>> choose_member(cluster::RedirectSelector& redirects,
+                                                                          catalog::Snapshot snapshot,
+                                                                          const BlobRead& read, const BlobPull& pull) {
+  const std::uint64_t bytes = std::min(read.length, read.size - std::min(read.size, read.offset));
+  const cluster::ClientTraits traits{.secure = pull.secure,
+                                     .follows_private = cluster::follows_private_redirects(pull.user_agent)};
+  return redirects.choose(
+      snapshot,
+      {.digest = read.digest, .offset = read.offset, .bytes = bytes, .traits = traits, .client = pull.client});
+}
+
+}  // namespace
+
+io::Task<Result<bool>> ReplicatedDisks::is_available(const oci::RepositoryName& repository, const oci::Digest& digest) {
+  HANSA_CO_TRY(const bool local, co_await LocalDisk::is_available(repository, digest));
+  if (local) co_return true;
+  const auto stream = co_await io::with_deadline(availability_timeout,
+                                                 deps_.replication.fetcher().stream(digest, LocalReplica::unreadable));
+  if (!stream && stream.error().code == ErrorCode::cancelled) co_return stream.error();
+  // ErrorCode::too_many means that a peer has the blob, but this node lacks the memory to pass it through.
+  co_return stream.has_value() || stream.error().code == ErrorCode::too_many;
+}
+
+io::Task<BlobPlane::Opened> ReplicatedDisks::open_range(BlobRead read) {
+  constexpr int attempts = 2;
+  auto& fetcher = deps_.replication.fetcher();
+  // A partial blob withholds its last bytes until the digest is verified. That protects only a client that reads to
+  // the end, so other clients must wait for the whole blob.
+  const bool to_end = read.offset < read.size && read.length >= read.size - read.offset;
+  Opened opened = make_error(ErrorCode::internal, "the blob was not opened");
+  auto local = LocalReplica::usable;
+  for (int attempt = 0; attempt < attempts; ++attempt) {
+    if (to_end && read.size >= min_streamed_size) {
+      opened = co_await fetcher.stream(read.digest, local);
+    } else {
+      opened = co_await fetcher.fetch(read.digest, local);
+    }
+    if (!opened) co_return opened;
+    const std::uint64_t prefix = verified_prefix(read.length);
+    // A blob that is still arriving cannot be verified in advance.
+    if ((*opened)->is_partial() || (*opened)->is_verified(read.offset, prefix)) co_return opened;
+    auto verified = co_await (*opened)->verify(read.offset, prefix);
+    if (verified) co_return opened;
+    const ErrorCode code = verified.error().code;
+    if (code != ErrorCode::corrupt && code != ErrorCode::io) co_return std::move(verified).error();
+    if (code == ErrorCode::io) local = LocalReplica::unreadable;
+    opened = std::move(verified).error();
+  }
+  co_return opened;
+}
+
+io::Task<Result<std::optional<PlaneRedirect>>> ReplicatedDisks::redirect(catalog::Snapshot snapshot, BlobRead read,
+                                                                         const BlobPull& pull) {
+  HANSA_CO_TRY(auto member, choose_member(deps_.redirects, std::move(snapshot), read, pull));
+  if (!member) co_return std::optional<PlaneRedirect>();
+  auto url = co_await deps_.redirects.confirm(*std::move(member));
+  if (!url) co_return std::optional<PlaneRedirect>();
+  co_return std::optional(PlaneRedirect{.url = *std::move(url), .to_member = true});
+}
+
+io::Task<Result<std::vector<catalog::ReplicaReceipt>>> ReplicatedDisks::collect_receipts(StoredBlob stored) {
+  auto& copies = std::get<DiskCopies>(stored.where);
+  return deps_.replication.writer().replicate(std::move(stored.digest), stored.size, std::move(copies.local),
+                                              std::move(copies.relayed));
+}
+
+}  // namespace hansa::registry
