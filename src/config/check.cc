@@ -51,7 +51,7 @@ bool switched_off(const Value& value) {
 // Returns whether `value` leaves a feature turned off, so that it is acceptable for an unimplemented key.
 bool is_disabled(const Value& value, const Schema& schema) {
   const Key& key = *schema.key;
-  // In a free-form object such as storageDriver, zot gives "enable" no meaning.
+  // In an object that has no such key, zot gives "enable" no meaning.
   if (value.kind == Value::Kind::null || (schema.children.contains("enable") && switched_off(value))) return true;
   if (value.kind == Value::Kind::list) return value.items.empty() && key.path != "cluster.members";
   const bool empty_map = value.kind == Value::Kind::map && key.type == Type::map && value.fields.empty();
@@ -93,7 +93,8 @@ class Checker {
     }
     if (!quiet && key.state == State::ignored) problems_.warn(path, "has no effect: " + std::string(key.help));
     quiet = quiet || key.state == State::not_built;
-    if (value.kind == Value::Kind::null || key.type == Type::free) return {};
+    if (value.kind == Value::Kind::null) return {};
+    if (key.type == Type::free) return key.state == State::built ? value : Value{};
     switch (key.type) {
       case Type::object: return expect_map(value, path) ? object(value, schema, path, quiet) : Value{};
       case Type::map: return expect_map(value, path) ? map(value, schema, path, quiet) : Value{};

@@ -139,6 +139,12 @@ void read_members(const Reader& in, Cluster& out, Problems& problems) {
     if (!parse_host_port(member)) problems.error("cluster.members", "\"" + member + "\" must be host:port");
   }
   if (in.has("cluster.members") && out.members.empty()) problems.error("cluster.members", "must not be empty");
+}
+
+void check_member_secrets(const Reader& in, const Cluster& out, Problems& problems) {
+  if (!in.text("cluster.secretFile").empty()) {
+    problems.error("cluster.secretFile", "applies only to nodes on a bucket; remove it, or set storage.storageDriver");
+  }
   if (!out.hash_key.empty() && out.hash_key.size() != hash_key_bytes) {
     problems.error("cluster.hashKey", "must have exactly 16 characters, the same on all members");
   }
@@ -150,6 +156,51 @@ void read_members(const Reader& in, Cluster& out, Problems& problems) {
   if (!out.members.empty() && out.hash_key.empty() && !out.tls) {
     problems.error("cluster.hashKey", "is missing; members need it or cluster.tls to authenticate each other");
   }
+}
+
+void read_node(const Reader& in, const ClusterDefaults& http, Cluster& out, Problems& problems) {
+  std::string url = in.text("cluster.node.url");
+  while (url.ends_with('/')) url.pop_back();
+  if (!url.empty()) out.url = url;
+  // All nodes on a bucket may share one file, so they find their own addresses.
+  const bool found_later = http.bucket && out.url.empty();
+  if (!found_later && !out.url.starts_with("http://") && !out.url.starts_with("https://")) {
+    problems.error("cluster.node.url",
+                   "must be this node's URL for clients, http(s)://host:port; it cannot be derived from http.address " +
+                       http.address);
+  } else if (!http.bucket && !url.empty()) {
+    const std::string after_scheme = url.substr(url.find("//") + 2);
+    const std::string host_port = after_scheme.substr(0, after_scheme.find('/'));
+    const auto parsed = parse_host_port(host_port);
+    const std::string host = parsed ? parsed->host : host_port;
+    out.peer = host + ":" + std::to_string(http.port + 1);
+    out.listen = listen_at(host);
+  }
+  if (in.has("cluster.node.peer")) out.peer = in.text("cluster.node.peer");
+  const auto peer = parse_host_port(out.peer);
+  if (peer) {
+    out.listen = listen_at(peer->host);
+  } else if (!http.bucket || !out.peer.empty()) {
+    problems.error("cluster.node.peer", "must be this node's address for other members, host:port");
+  }
+  if (in.has("cluster.node.listen")) {
+    const std::string listen = in.text("cluster.node.listen");
+    out.listen = without_brackets(listen);
+    // Only the managed etcd requires an IP address.
+    if (!http.bucket && !in.has("cluster.metadata.etcd") && !listen.empty() && !is_address(listen)) {
+      problems.error("cluster.node.listen", "must be an IP address of this machine, not \"" + listen + "\"");
+    }
+  }
+}
+
+void read_bucket_settings(const Reader& in, Cluster& out, Problems& problems) {
+  out.secret_file = in.text("cluster.secretFile");
+  if (in.has("cluster.metadata.managed")) {
+    problems.error("cluster.metadata.managed",
+                   "needs durable local disks, which nodes on a bucket do not have; remove it to keep the metadata in "
+                   "the bucket, or use cluster.metadata.etcd");
+  }
+  if (in.has("cluster.limits")) problems.warn("cluster.limits", "has no effect, because a bucket needs no replication");
 }
 
 }  // namespace
@@ -167,7 +218,7 @@ std::optional<HostPort> parse_host_port(std::string_view text) {
 
 Cluster default_cluster(const ClusterDefaults& http) {
   Cluster out;
-  if (is_any_address(http.address)) return out;
+  if (http.bucket || is_any_address(http.address)) return out;
   const std::string host = http.address.contains(':') ? "[" + http.address + "]" : http.address;
   out.url = (http.tls ? "https://" : "http://") + host + ":" + std::to_string(http.port);
   out.peer = host + ":" + std::to_string(http.port + 1);
@@ -179,40 +230,16 @@ Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& pr
   Cluster out = default_cluster(http);
   if (!in.has("cluster")) return out;
   out.configured = true;
-  std::string url = in.text("cluster.node.url");
-  while (url.ends_with('/')) url.pop_back();
-  if (!url.empty()) out.url = url;
-  if (!out.url.starts_with("http://") && !out.url.starts_with("https://")) {
-    problems.error("cluster.node.url",
-                   "must be this node's URL for clients, http(s)://host:port; it cannot be derived from http.address " +
-                       http.address);
-  } else if (!url.empty()) {
-    const std::string after_scheme = url.substr(url.find("//") + 2);
-    const std::string host_port = after_scheme.substr(0, after_scheme.find('/'));
-    const auto parsed = parse_host_port(host_port);
-    const std::string host = parsed ? parsed->host : host_port;
-    out.peer = host + ":" + std::to_string(http.port + 1);
-    out.listen = listen_at(host);
-  }
-  if (in.has("cluster.node.peer")) out.peer = in.text("cluster.node.peer");
-  const auto peer = parse_host_port(out.peer);
-  if (!peer) {
-    problems.error("cluster.node.peer", "must be this node's address for other members, host:port");
-  } else {
-    out.listen = listen_at(peer->host);
-  }
-  if (in.has("cluster.node.listen")) {
-    const std::string listen = in.text("cluster.node.listen");
-    out.listen = without_brackets(listen);
-    // Only the managed etcd requires an IP address.
-    if (!in.has("cluster.metadata.etcd") && !listen.empty() && !is_address(listen)) {
-      problems.error("cluster.node.listen", "must be an IP address of this machine, not \"" + listen + "\"");
-    }
-  }
+  read_node(in, http, out, problems);
   out.tls = read_cluster_tls(in, "cluster.tls", problems);
   read_etcd(in, out, problems);
   read_managed(in, out, problems);
   read_members(in, out, problems);
+  if (http.bucket) {
+    read_bucket_settings(in, out, problems);
+  } else {
+    check_member_secrets(in, out, problems);
+  }
   read_route(in, out, problems);
   read_backfill_limits(in, out, problems);
   out.max_staleness = in.duration("cluster.maxStaleness");

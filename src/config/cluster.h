@@ -1,5 +1,6 @@
 // The "cluster" section of the configuration. A node is a cluster member if the section names an external etcd, or if
-// its data directory contains <root>/cluster, which `hansa cluster init` or a join creates.
+// its data directory contains <root>/cluster, which `hansa cluster init` or a join creates. Nodes on a bucket need
+// neither.
 #pragma once
 
 #include <cstdint>
@@ -44,11 +45,13 @@ struct ClusterManaged {
   bool operator==(const ClusterManaged&) const = default;
 };
 
+// For a node on a bucket, `url`, `peer` and `listen` have no defaults. The node finds its addresses when it starts.
 struct Cluster {
   bool configured = false;  // Whether the file has a "cluster" section.
   std::string url;          // This node's URL for clients.
   std::string peer;         // This node's host:port for other members.
   std::string listen;       // Bind address of the peer listener, which uses the port of `peer`.
+  std::string secret_file;  // Path, or empty if unset. Set only with a bucket.
   std::optional<ClusterEtcd> etcd;
   ClusterManaged managed;
   std::vector<std::string> members;  // The members' HTTP addresses as host:port, as in zot.
@@ -66,6 +69,7 @@ struct ClusterDefaults {
   std::string address;  // http.address
   std::uint16_t port = 0;
   bool tls = false;
+  bool bucket = false;  // Whether the content is in a bucket.
 };
 
 // Returns the settings for a file without a "cluster" section.

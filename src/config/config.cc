@@ -9,70 +9,15 @@
 #include "config/check.h"
 #include "config/reader.h"
 #include "config/units.h"
-#include "maintenance/options.h"
 
 namespace hansa::config {
 namespace {
-
-std::optional<maintenance::TimeWindow> read_gc_window(const Reader& in, Problems& problems) {
-  constexpr std::string_view key = "storage.gcTimeWindow";
-  const std::string text = in.text(key);
-  if (text.empty()) return std::nullopt;
-  const auto window = maintenance::parse_time_window(text);
-  if (!window) problems.error(key, "must be two different times in UTC like \"22:00-06:00\", not \"" + text + "\"");
-  if (!in.flag("storage.gc")) problems.warn(key, "has no effect while storage.gc is false");
-  return window;
-}
 
 // Reads a timeout for which, as in zot, zero and negative values mean no limit.
 io::Duration read_timeout(const Reader& in, std::string_view key) {
   constexpr io::Duration no_limit = std::chrono::hours(24 * 365);
   const io::Duration timeout = in.duration(key);
   return timeout <= io::Duration::zero() ? no_limit : std::min(timeout, no_limit);
-}
-
-Storage read_storage(const Reader& in, Problems& problems) {
-  Storage out;
-  const std::string root = in.text("storage.rootDirectory");
-  if (root.empty()) {
-    problems.error("storage.rootDirectory", "is missing; set it to the data directory");
-  } else {
-    out.root = std::filesystem::absolute(root).lexically_normal().string();
-    while (out.root.size() > 1 && out.root.ends_with('/')) out.root.pop_back();
-  }
-  out.gc = in.flag("storage.gc");
-  out.gc_delay = in.duration("storage.gcDelay");
-  out.gc_interval = in.duration("storage.gcInterval");
-  out.gc_window = read_gc_window(in, problems);
-  out.hydrate_blobs = in.flag("storage.hydrateBlobOnRead");
-  out.verify_every = in.duration("storage.verifyEvery");
-  for (const char* key : {"storage.gcDelay", "storage.gcInterval", "storage.verifyEvery"}) {
-    if (in.duration(key) < io::Duration::zero()) problems.error(key, "must not be negative");
-    const bool is_gc_key = std::string_view(key) != "storage.verifyEvery";
-    if (!out.gc && is_gc_key && in.has(key) && in.duration(key) != io::Duration::zero()) {
-      problems.warn(key, "has no effect while storage.gc is false");
-    }
-  }
-  if (out.gc && out.gc_interval == io::Duration::zero()) {
-    problems.error("storage.gcInterval",
-                   "0 (collect once) is not implemented yet; use a duration, or set storage.gc to false");
-  }
-  out.retention = read_retention(in, out.gc_delay, problems);
-  const std::pair<const char*, io::Duration> graces[] = {{"storage.gcDelay", out.gc_delay},
-                                                         {"storage.retention.delay", out.retention.delay}};
-  for (const auto& [key, grace] : graces) {
-    if (out.gc && in.has(key) && grace >= io::Duration::zero() && grace < maintenance::smallest_grace) {
-      problems.warn(key,
-                    "is raised to " + format_duration(maintenance::smallest_grace) +
-                        "; with so short a delay, parts of an image can be collected while its push is still running");
-    }
-  }
-  // Without this, the node would take a delay of zero to mean gcDelay.
-  out.retention.delay = std::max(out.retention.delay, maintenance::smallest_grace);
-  if (!out.gc && in.has("storage.retention")) {
-    problems.warn("storage.retention", "has no effect while storage.gc is false");
-  }
-  return out;
 }
 
 std::optional<http::TlsFiles> read_tls(const Reader& in, Problems& problems) {
@@ -179,6 +124,7 @@ Http read_http(const Reader& in, Problems& problems) {
     out.fail_delay = std::chrono::seconds(fail_delay);
   }
   check_client_certificates(in, out, problems);
+  check_session_driver(in, problems);
   out.policy = read_policy(in, problems);
   const bool methods = !out.htpasswd.empty() || out.client_certificates();
   if (out.policy && !methods && !out.policy->only_anonymous()) {
@@ -196,8 +142,12 @@ Http read_http(const Reader& in, Problems& problems) {
   return out;
 }
 
-ClusterDefaults cluster_defaults(const Http& http) {
-  return {.address = http.address, .port = http.port, .tls = http.tls.has_value()};
+ClusterDefaults cluster_defaults(const Config& config) {
+  const Http& http = config.http;
+  return {.address = http.address,
+          .port = http.port,
+          .tls = http.tls.has_value(),
+          .bucket = config.storage.bucket.has_value()};
 }
 
 LogLevel read_level(const Reader& in, Problems& problems) {
@@ -239,6 +189,22 @@ void read_extensions(const Reader& in, Config& out, Problems& problems) {
   }
 }
 
+// Returns storage.rootDirectory as an absolute path.
+std::string read_root(const Reader& in, Problems& problems) {
+  std::string root = in.text("storage.rootDirectory");
+  // zot needs no directory beside a bucket. The name differs from that of a registry on the local disk.
+  if (root.empty() && in.has("storage.storageDriver")) {
+    if (const auto state = default_state_directory()) root = *state + "-cache";
+  }
+  if (root.empty()) {
+    problems.error("storage.rootDirectory", "is missing; set it to the data directory");
+    return root;
+  }
+  root = std::filesystem::absolute(root).lexically_normal().string();
+  while (root.size() > 1 && root.ends_with('/')) root.pop_back();
+  return root;
+}
+
 std::string lines(const std::string& file, const std::vector<std::string>& list) {
   std::string out;
   for (const auto& line : list) out += (out.empty() ? "" : "\n") + file + ": " + line;
@@ -260,8 +226,14 @@ Result<Config> parse(const std::string& file, std::string_view text) {
                   "is \"" + in.text("distSpecVersion") + "\", but " + std::string(spec_version) + " is served");
   }
   out.storage = read_storage(in, problems);
+  out.storage.root = read_root(in, problems);
   out.http = read_http(in, problems);
-  out.cluster = read_cluster(in, cluster_defaults(out.http), problems);
+  out.cluster = read_cluster(in, cluster_defaults(out), problems);
+  if (out.cluster.etcd && out.storage.dynamodb && in.has("storage.cacheDriver.logTablename")) {
+    problems.error("storage.cacheDriver.logTablename", "conflicts with cluster.metadata.etcd; remove one of them");
+  } else if (out.cluster.etcd && out.storage.dynamodb) {
+    problems.warn("storage.cacheDriver", "is only read to import zot's data, because cluster.metadata.etcd is set");
+  }
   out.log_level = read_level(in, problems);
   out.log_output = in.text("log.output");
   out.audit_output = in.text("log.audit");
@@ -295,7 +267,7 @@ Config built_in(const std::string& state) {
   out.storage.root = state;
   out.http.port = 5000;
   out.metrics_path = "/metrics";
-  out.cluster = default_cluster(cluster_defaults(out.http));
+  out.cluster = default_cluster(cluster_defaults(out));
   return out;
 }
 

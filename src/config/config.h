@@ -12,10 +12,9 @@
 #include "base/result.h"
 #include "config/cluster.h"
 #include "config/limits.h"
-#include "config/retention.h"
+#include "config/storage.h"
 #include "http/server/server.h"
 #include "io/time.h"
-#include "maintenance/gc/time_window.h"
 
 namespace hansa::config {
 
@@ -23,17 +22,6 @@ inline constexpr std::string_view spec_version = "1.1.1";
 inline constexpr io::Duration min_scrub_interval = std::chrono::hours(2);
 // Applies if extensions.scrub is absent.
 inline constexpr io::Duration default_scrub_interval = std::chrono::hours(7 * 24);
-
-struct Storage {
-  std::string root;  // Absolute path.
-  bool gc = true;
-  io::Duration gc_delay = std::chrono::hours(1);
-  io::Duration gc_interval = std::chrono::hours(1);
-  std::optional<maintenance::TimeWindow> gc_window;
-  bool hydrate_blobs = false;
-  io::Duration verify_every = std::chrono::hours(24);
-  RetentionSection retention{.delay = std::chrono::hours(1), .rules = {}, .canonical = {}};
-};
 
 struct Http {
   std::string address = "127.0.0.1";

@@ -387,7 +387,7 @@ TEST(KeyTable, SchemaIsJsonAndMarksUnimplementedKeys) {
   const auto schema = nlohmann::json::parse(print_json_schema());
   const auto& storage = schema["properties"]["storage"]["properties"];
   EXPECT_EQ(storage["gcDelay"]["default"], "1h");
-  EXPECT_THAT(storage["storageDriver"]["description"].get<std::string>(), HasSubstr("not implemented yet"));
+  EXPECT_THAT(storage["maxRepos"]["description"].get<std::string>(), HasSubstr("not implemented yet"));
   EXPECT_TRUE(storage["subPaths"]["additionalProperties"]["properties"].contains("gcDelay"));
 }
 

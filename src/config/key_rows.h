@@ -11,8 +11,9 @@ namespace hansa::config::rows {
 using enum Type;
 using enum State;
 
-extern const std::array<Key, 49> storage_rows;  // Includes the top-level, log and scheduler keys.
-extern const std::array<Key, 36> cluster_rows;
+extern const std::array<Key, 48> storage_rows;  // Includes the top-level, log and scheduler keys.
+extern const std::array<Key, 87> driver_rows;   // storageDriver and cacheDriver.
+extern const std::array<Key, 37> cluster_rows;
 extern const std::array<Key, 125> http_rows;
 extern const std::array<Key, 103> extension_rows;
 

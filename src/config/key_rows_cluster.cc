@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 36> cluster_rows =
+const std::array<Key, 37> cluster_rows =
   {{
     {"cluster", object, built, "", "Settings for running several nodes as one registry"},
     {"cluster.node", object, built, "", "Addresses of this member"},
@@ -48,8 +48,11 @@ const std::array<Key, 36> cluster_rows =
      "How long pulls are served from local metadata while etcd is unreachable"},
     {"cluster.stopDelay", duration, built, "5s", "How long a member keeps serving after SIGTERM while /readyz fails"},
     {"cluster.members", texts, built, "",
-     "host:port of all members, as in zot; this key alone does not create a cluster"},
-    {"cluster.hashKey", text, built, "", "Shared secret of 16 characters, identical on all members"},
+     "host:port of all members, as in zot; not needed, and it does not create a cluster"},
+    {"cluster.hashKey", text, built, "",
+     "Shared secret of 16 characters, identical on all members; unused on a bucket"},
+    {"cluster.secretFile", text, built, "",
+     "File with a secret that all nodes on a bucket share, so that reading the bucket does not reveal their keys"},
     {"cluster.tls", object, built, "", "TLS between members with your own certificates"},
     {"cluster.tls.cert", text, built, "", "Certificate file of this member (PEM)"},
     {"cluster.tls.key", text, built, "", "Private key file of this member (PEM)"},

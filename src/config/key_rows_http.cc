@@ -107,7 +107,7 @@ const std::array<Key, 125> http_rows =
     {"http.auth.sessionKeysFile", text, not_built, "", "Keys of the cookies"},
     {"http.auth.sessionHashKey", free, not_built, "", "Key that signs the cookies"},
     {"http.auth.sessionEncryptKey", free, not_built, "", "Key that encrypts the cookies"},
-    {"http.auth.sessionDriver", free, not_built, "", "Storage for sessions"},
+    {"http.auth.sessionDriver", free, built, "", "No effect, because Hansa stores no sessions; name is redis or local"},
     {"http.auth.secureSession", boolean, not_built, "", "Cookies over TLS only"},
     {"http.auth.mtls", object, built, "", "How a client certificate maps to a user; requires http.tls.cacert"},
     {"http.auth.mtls.identityAttributes", texts, built, "CommonName",

@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 49> storage_rows =
+const std::array<Key, 48> storage_rows =
   {{
     {"distSpecVersion", text, built, "1.1.1", "Version of the OCI distribution specification; informational only"},
     {"goVersion", text, accepted, "", "No effect; build information that zot writes"},
@@ -11,7 +11,7 @@ const std::array<Key, 49> storage_rows =
     {"releaseTag", text, accepted, "", "No effect; build information that zot writes"},
     {"binaryType", text, accepted, "", "No effect; build information that zot writes"},
     {"storage", object, built, "", "Location and lifetime of stored content"},
-    {"storage.rootDirectory", text, built, "", "Data directory; required"},
+    {"storage.rootDirectory", text, built, "", "Data directory; required without storageDriver"},
     {"storage.dedupe", boolean, accepted, "true", "No effect, because content is always deduplicated"},
     {"storage.gc", boolean, built, "true", "Remove unreferenced content (garbage collection)"},
     {"storage.gcDelay", duration, built, "1h", "Grace period before unreferenced content is removed"},
@@ -23,8 +23,9 @@ const std::array<Key, 49> storage_rows =
     {"storage.gcMaxSchedulerDelay", duration, accepted, "", "No effect; a setting of zot's scheduler"},
     {"storage.commit", boolean, accepted, "true",
      "No effect, because a push is always durable before it is acknowledged"},
-    {"storage.remoteCache", boolean, not_built, "", "Keep metadata in cacheDriver"},
-    {"storage.redirectBlobURL", boolean, not_built, "", "Redirect blob requests to the object store"},
+    {"storage.remoteCache", boolean, built, "", "Use cacheDriver; default: true with storageDriver and dedupe"},
+    {"storage.redirectBlobURL", boolean, built, "false",
+     "Redirect downloads of large blobs to the bucket; only the client then verifies them"},
     {"storage.maxRepos", integer, not_built, "0", "Maximum number of repositories"},
     {"storage.maxRepoBytes", integer, not_built, "0", "Maximum size of one repository"},
     {"storage.fastRestart", boolean, accepted, "", "No effect, because startup never scans the content"},
@@ -58,11 +59,10 @@ const std::array<Key, 49> storage_rows =
      "Keep those pushed within this duration"},
     {"storage.retention.policies.keepUntagged.pulledWithin", duration, built, "",
      "Keep those pulled within this duration"},
-    {"storage.storageDriver", free, not_built, "", "Object store: s3, gcs or azure"},
-    {"storage.cacheDriver", free, not_built, "", "redis or dynamodb"},
-    {"storage.subPaths", map, not_built, "",
-     "Additional stores, selected by the first component of the repository name"},
-    {"storage.subPaths.*", object, not_built, "", "One store"},
+    {"storage.cacheSize", text, built, "10GiB", "Maximum size of the local cache of the blobs in a bucket"},
+    {"storage.subPaths", map, built, "",
+     "Additional stores in buckets, selected by the first component of the repository name"},
+    {"storage.subPaths.*", object, built, "", "One store"},
     {"log", object, built, "", "Logging"},
     {"log.level", text, built, "info", "Minimum level: debug, info, warn or error"},
     {"log.output", text, built, "", "Log file to append to; empty means standard output"},

@@ -13,6 +13,11 @@ namespace {
 constexpr std::string_view store_prefix = "storage.";
 constexpr std::string_view sub_stores = "storage.subPaths";
 
+bool is_store_key(std::string_view path) {
+  const bool of_node = path == "storage.cacheSize" || path == "storage.verifyEvery";
+  return path.starts_with(store_prefix) && !path.starts_with(sub_stores) && !of_node;
+}
+
 void insert(Schema& root, std::string_view path, const Key& key) {
   Schema* at = &root;
   while (true) {
@@ -61,6 +66,7 @@ nlohmann::ordered_json describe(const Schema& schema) {
   auto out = type_of(schema);
   const Key& key = *schema.key;
   std::string help(key.help);
+  if (!key.drivers.empty()) help += " (" + std::string(key.drivers) + ")";
   if (key.state == State::not_built) help += " (not implemented yet)";
   if (!help.empty()) out["description"] = help;
   if (key.fallback.empty()) return out;
@@ -81,6 +87,7 @@ nlohmann::ordered_json describe(const Schema& schema) {
 std::vector<const Key*> key_table() {
   std::vector<const Key*> keys;
   for (const Key& key : rows::storage_rows) keys.push_back(&key);
+  for (const Key& key : rows::driver_rows) keys.push_back(&key);
   for (const Key& key : rows::cluster_rows) keys.push_back(&key);
   for (const Key& key : rows::http_rows) keys.push_back(&key);
   for (const Key& key : rows::extension_rows) keys.push_back(&key);
@@ -90,10 +97,9 @@ std::vector<const Key*> key_table() {
 std::unique_ptr<Schema> make_schema() {
   auto root = std::make_unique<Schema>();
   for (const Key* key : key_table()) insert(*root, key->path, *key);
-  for (const Key& key : rows::storage_rows) {
-    const bool is_store_key = key.path.starts_with(store_prefix) && !key.path.starts_with(sub_stores);
-    if (!is_store_key) continue;
-    insert(*root, std::string(sub_stores) + ".*." + std::string(key.path.substr(store_prefix.size())), key);
+  for (const Key* key : key_table()) {
+    if (!is_store_key(key->path)) continue;
+    insert(*root, std::string(sub_stores) + ".*." + std::string(key->path.substr(store_prefix.size())), *key);
   }
   return root;
 }

@@ -2,7 +2,7 @@
 // implementation status from it, and `hansa schema` prints it.
 //
 // A path is a sequence of keys joined by '.'. "*" matches any key of a map. The keys below a list of objects are those
-// of its elements. Every key under "storage." except subPaths is also valid under "storage.subPaths.*.".
+// of its elements. The keys under "storage." that describe one store are also valid under "storage.subPaths.*.".
 #pragma once
 
 #include <map>
@@ -40,6 +40,7 @@ struct Key {
   State state = State::built;
   std::string_view fallback;  // The default value as text.
   std::string_view help;
+  std::string_view drivers = {};  // The drivers that have this key, such as "s3, gcs". Empty means all.
 };
 
 std::vector<const Key*> key_table();

@@ -7,8 +7,6 @@
 namespace hansa::config {
 namespace {
 
-constexpr std::string_view section = "storage.retention";
-
 class RetentionReader {
  public:
   explicit RetentionReader(Problems& problems) : problems_(problems) {}
@@ -111,7 +109,7 @@ void write(const Value& value, std::string& out) {
 RetentionSection read_retention(const Reader& in, io::Duration gc_delay, Problems& problems) {
   RetentionSection out;
   out.delay = gc_delay;
-  const Value* tree = in.find(section);
+  const Value* tree = in.find("storage.retention");
   if (tree == nullptr) return out;
   write(*tree, out.canonical);
   if (in.has("storage.retention.delay")) out.delay = in.duration("storage.retention.delay");

@@ -17,6 +17,7 @@ struct RetentionSection {
   io::Duration delay{};  // Grace period of untagged manifests.
   maintenance::Retention rules;
   std::string canonical;  // The section as text, for comparison across reloads and between members.
+  bool operator==(const RetentionSection& other) const { return delay == other.delay && canonical == other.canonical; }
 };
 
 // Reads the section and reports errors in `problems`. `gc_delay` is the default for `delay`.

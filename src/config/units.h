@@ -1,6 +1,7 @@
 // Parses scalar configuration values the way zot, a Go program, does.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +22,9 @@ std::optional<bool> parse_bool(std::string_view text);
 
 // Parses an integer with an optional sign. A zero fraction, as in "8080.0", is accepted.
 std::optional<std::int64_t> parse_integer(std::string_view text);
+
+// Parses a number of bytes, optionally followed by KiB, MiB, GiB or TiB, or by KB, MB, GB or TB for powers of 1000.
+std::optional<std::uint64_t> parse_size(std::string_view text);
 
 // Returns the case-insensitive number of insertions, deletions, substitutions and adjacent swaps that turn `a` into
 // `b`.

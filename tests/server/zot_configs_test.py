@@ -11,7 +11,7 @@ CONFIGS = ht.ROOT / 'tests/zot-configs'
 EXPECTED = json.loads((CONFIGS / 'expected.json').read_text())
 STRAY = 'strayKey'
 # Values under the FREE keys are not validated. Objects under the MAPS keys have user-defined keys.
-FREE = {'storageDriver', 'cacheDriver', 'sessionDriver', 'headers', 'mgmt'}
+FREE = {'sessionDriver', 'headers', 'mgmt'}
 MAPS = {'repositories', 'groups', 'providers', 'subPaths'}
 
 
@@ -87,7 +87,9 @@ class ZotConfigs(ht.TestCase):
     def test_every_key_is_documented(self):
         schema = json.loads(subprocess.run([str(ht.BINARY), 'schema'], capture_output=True, text=True).stdout)
         text = (ht.ROOT / 'docs/reference/configuration.md').read_text()
-        top = [key for key in keys_of(schema, '') if f'`{key}`' not in text]
+        # A sub-path has the keys of the default store.
+        keys = {key.replace('subPaths.*.', '') for key in keys_of(schema, '')}
+        top = [key for key in keys if f'`{key}`' not in text]
         self.assertEqual(top, [])
 
 

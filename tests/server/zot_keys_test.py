@@ -1,4 +1,5 @@
 """Checks that every configuration key of zot is implemented, harmless or refused by name. zot_keys.txt lists them."""
+import copy
 import json
 import os
 import pathlib
@@ -13,11 +14,14 @@ KEYS = [line.split() for line in pathlib.Path(__file__).with_name('zot_keys.txt'
         if not line.startswith('#')]
 SAMPLES = {'string': 'x', 'duration': '3h', 'boolean': True, 'integer': 1, 'number': 1.5, 'list': ['x'],
            'map': {'name': 'x'}}
+# Sub-paths are implemented only on buckets.
+SUB_PATH_BUCKETS = {'storage.storageDriver': {'name': 'gcs', 'bucket': 'a'},
+                    'storage.subPaths.*.storageDriver': {'name': 'gcs', 'bucket': 'b'}}
 
 
 def put(config, path, value):
-    """Sets the key at `path`. A list gets one element, and "*" becomes the name "any"."""
-    *parents, last = path.replace('*', 'any').split('.')
+    """Sets the key at `path`. A list gets one element, and "*" becomes the name "/any"."""
+    *parents, last = path.replace('*', '/any').split('.')
     for name in parents:
         config = config.setdefault(name[:-2], [{}])[0] if name.endswith('[]') else config.setdefault(name, {})
     config[last] = value
@@ -46,8 +50,10 @@ def paths_in_schema(schema, node, path):
 class ZotKeys(ht.TestCase):
     def verify(self, values):
         config = {'storage': {'rootDirectory': 'data'}}
+        if any(path.startswith('storage.subPaths.') for path in values):
+            values = SUB_PATH_BUCKETS | values
         for path, value in values.items():
-            put(config, path, value)
+            put(config, path, copy.deepcopy(value))
         (self.directory / 'c.json').write_text(json.dumps(config))
         return ht.run(ht.BINARY, 'verify', 'c.json', cwd=self.directory, check=False)
 
@@ -71,7 +77,7 @@ class ZotKeys(ht.TestCase):
             self.assertNotIn('unknown key', done.stderr)
             named = tuple(name + '.' for name in re.findall(r'c\.json: (\S+): not implemented yet', done.stderr))
             for path in values:
-                self.assertTrue((path.replace('*', 'any').replace('[]', '.') + '.').startswith(
+                self.assertTrue((path.replace('*', '/any').replace('[]', '.') + '.').startswith(
                     tuple(name.replace('[0]', '.') for name in named)), f'{path} in\n{done.stderr}')
 
     def test_keys_of_disabled_features_are_accepted(self):
@@ -83,7 +89,7 @@ class ZotKeys(ht.TestCase):
     def test_enable_false_does_not_hide_a_section_that_has_no_such_key(self):
         """zot would use the bucket, so Hansa must not silently use the local disk."""
         done = self.verify({'storage.storageDriver': {'name': 's3', 'enable': False}})
-        self.assertIn('storage.storageDriver: not implemented yet', done.stderr)
+        self.assertIn('storage.storageDriver.enable: unknown key', done.stderr)
 
     def test_username_must_be_a_whole_component(self):
         for pattern in ['u-${username}/**', 'a/${username}*', '${username}${username}', '{a,${username}}/**',

@@ -1,0 +1,58 @@
+// The "storage" section of the configuration: the data directory or the buckets, and how long content is kept.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+#include "config/cache_driver.h"
+#include "config/check.h"
+#include "config/reader.h"
+#include "config/retention.h"
+#include "io/time.h"
+#include "maintenance/gc/time_window.h"
+#include "object_store/settings.h"
+
+namespace hansa::config {
+
+inline constexpr std::size_t max_sub_paths = 64;
+inline constexpr std::uint64_t default_cache_size = 10 * GiB;
+
+// The settings that the default store and each of the subPaths have for themselves.
+struct StoreSettings {
+  std::optional<object_store::Settings> bucket;  // storageDriver. nullopt means the local disk.
+  bool redirect_blob_url = false;                // True only with a bucket.
+  bool gc = true;
+  io::Duration gc_delay = std::chrono::hours(1);
+  io::Duration gc_interval = std::chrono::hours(1);
+  std::optional<maintenance::TimeWindow> gc_window;
+  RetentionSection retention{.delay = std::chrono::hours(1), .rules = {}, .canonical = {}};
+  bool operator==(const StoreSettings&) const = default;
+};
+
+// A store for the repositories whose first path component is the route. It always has a bucket. As in zot, it inherits
+// nothing from the default store, and `gc` is false unless the file sets it.
+struct SubPath : StoreSettings {
+  std::string route;  // Such as "/team".
+  bool operator==(const SubPath&) const = default;
+};
+
+// The base class describes the default store.
+struct Storage : StoreSettings {
+  std::string root;  // Absolute path. With a bucket, it holds only caches.
+  bool hydrate_blobs = false;
+  io::Duration verify_every = std::chrono::hours(24);
+  std::vector<SubPath> sub_paths;                 // Sorted by route. Empty without a bucket.
+  std::uint64_t cache_size = default_cache_size;  // Limit of the local cache of a bucket's blobs, in bytes.
+  std::optional<DynamoDb> dynamodb;               // Set only with a bucket.
+  std::optional<Redis> redis;                     // Never set together with `dynamodb`.
+  bool operator==(const Storage&) const = default;
+};
+
+// Reads the section except for `root`, and reports errors in `problems`.
+Storage read_storage(const Reader& in, Problems& problems);
+
+}  // namespace hansa::config
