@@ -1,4 +1,5 @@
-// BlobFetcher copies a blob that this node lacks from a peer into the local store.
+// BlobFetcher copies a blob that this node lacks from a peer into the local store. It is a blob::Fetcher whose
+// origin is the other members.
 //
 // All concurrent callers for one digest share one fetch, which continues even if they are cancelled. A fetch tries one
 // peer after another and resumes at the offset where the previous peer failed. If the local disk is full, clients get
@@ -17,10 +18,11 @@
 #include <cstdint>
 #include <memory>
 
-#include "cluster/replication/in_flight_fetches.h"
+#include "blob/fetch/fetcher.h"
 #include "cluster/replication/pass_through_fetcher.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
+#include "cluster/replication/staging_fetch_store.h"
 #include "cluster/replication/staging_registry.h"
 #include "io/rate_limiter.h"
 #include "io/scope.h"
@@ -37,10 +39,10 @@ class BlobFetcher {
   };
 
   BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector,
-              StagingRegistry& staging, InFlightFetches& in_flight);
+              StagingRegistry& staging);
 
   // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
-  void run(io::TaskScope& scope) { scope_ = &scope; }
+  void run(io::TaskScope& scope) { fetcher_.run(scope); }
 
   // Opens the blob in the local store, and first fetches all of it if it is missing. While the disk is full, this works
   // only for blobs of up to max_uncached_size bytes.
@@ -63,34 +65,23 @@ class BlobFetcher {
   std::uint64_t fetched_blobs() const { return fetched_blobs_; }
   std::uint64_t fetched_bytes() const { return fetched_bytes_; }
 
+  const blob::InFlightFetches& in_flight() const { return fetcher_.in_flight(); }
+
  private:
-  struct Download;
+  class PeerOrigin;
 
-  io::Task<Result<FetchResult>> join_fetch(oci::Digest digest, bool background, WaitUntil until);
-  void start_fetch(oci::Digest digest, bool background);
-  io::Task<void> run_fetch(oci::Digest digest, bool background);
-  io::Task<Result<FetchResult>> download_or_buffer(oci::Digest digest, bool background);
-  io::Semaphore& semaphore_for(const oci::Digest& digest, bool background);
-  io::Task<Result<std::shared_ptr<blob::BlobReader>>> open_fetched(oci::Digest digest);
-
-  io::Task<Result<void>> download_to_store(oci::Digest digest, bool background);
-  io::Task<Result<void>> try_each_peer(Download* download);
-  io::Task<Result<void>> download_from(io::NodeId source, Download* download);
-  io::Task<Result<void>> restart(Download* download);
-  io::Task<void> discard(Download* download);
-  void update_first_bulk_round(const Download& download);
+  blob::FetchRequest request_for(const oci::Digest& digest, bool background);
 
   const ReplicationPorts ports_;
   const ReplicationOptions options_;
   PeerSelector& selector_;
-  StagingRegistry& staging_;
-  InFlightFetches& in_flight_;
+  StagingFetchStore store_;
+  blob::Fetcher fetcher_;
   PassThroughFetcher pass_through_;
   io::Semaphore large_fetches_;
   io::Semaphore small_fetches_;
   io::Semaphore backfills_;
   io::RateLimiter backfill_limiter_;
-  io::TaskScope* scope_ = nullptr;
   // The round at which the next download starts to count towards max_bulk_rounds.
   std::atomic<int> first_bulk_round_ = 0;
   std::atomic<std::uint64_t> fetched_blobs_ = 0;

@@ -14,7 +14,6 @@
 
 #include "cluster/peer_dispatch.h"
 #include "cluster/replication/blob_fetcher.h"
-#include "cluster/replication/in_flight_fetches.h"
 #include "cluster/replication/peer_blob_server.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/quorum_writer.h"
@@ -31,8 +30,8 @@ class BlobReplication {
   explicit BlobReplication(Ports ports, ReplicationOptions options = {})
       : selector_(ports, options),
         writer_(ports, options, selector_),
-        fetcher_(ports, options, selector_, staging_, in_flight_),
-        server_(ports, options, staging_, in_flight_) {}
+        fetcher_(ports, options, selector_, staging_),
+        server_(ports, options, staging_, fetcher_.in_flight()) {}
 
   // Registers the handlers of the peer verbs blob.get, blob.put and blob.receipt.
   void serve(PeerDispatch& dispatch) { server_.serve(dispatch); }
@@ -50,7 +49,6 @@ class BlobReplication {
  private:
   PeerSelector selector_;
   StagingRegistry staging_;
-  InFlightFetches in_flight_;
   QuorumWriter writer_;
   BlobFetcher fetcher_;
   PeerBlobServer server_;

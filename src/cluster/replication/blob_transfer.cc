@@ -7,26 +7,11 @@
 #include "io/wait.h"
 
 namespace hansa::cluster {
-namespace {
-
-// The first read of a body is small, because a client may be waiting for the first bytes.
-constexpr std::size_t first_read_size = 16 * 1024;
-
-}  // namespace
 
 io::Task<Result<io::PeerResponse>> call_peer(io::PeerNetwork& peers, io::Duration timeout, io::NodeId to,
                                              std::string verb, std::string arguments) {
   io::PeerRequest request{.verb = std::move(verb), .arguments = std::move(arguments), .body = nullptr};
   co_return co_await io::with_deadline(timeout, peers.call(std::move(to), std::move(request)));
-}
-
-bool is_local_error(ErrorCode code) {
-  return code == ErrorCode::cancelled || code == ErrorCode::out_of_space || code == ErrorCode::io;
-}
-
-Error as_peer_error(const Error& error) {
-  if (error.code == ErrorCode::cancelled || !is_local_error(error.code)) return error;
-  return make_error(ErrorCode::unavailable, "disk error on the peer: " + error.message);
 }
 
 void append_failure(std::string& failures, const io::NodeId& peer, const std::string& message) {
@@ -52,31 +37,10 @@ io::Task<Result<std::size_t>> StoredBlobSource::read(Bytes out) {
   co_return got;
 }
 
-io::Task<Result<void>> append_all(std::shared_ptr<io::ByteSource> body, std::shared_ptr<blob::StagedBlob> staged,
-                                  std::uint64_t size, io::Duration stall_timeout,
-                                  const std::function<void(std::uint64_t)>& on_progress) {
-  const Memory memory = body == nullptr ? nullptr : make_memory(transfer_buffer_size);
-  const Bytes buffer(memory.get(), body == nullptr ? 0 : transfer_buffer_size);
-  std::size_t read_size = std::min(first_read_size, buffer.size());
-  while (body != nullptr) {
-    const auto got = co_await io::with_deadline(stall_timeout, body->read(buffer.first(read_size)));
-    read_size = buffer.size();
-    if (!got) co_return as_peer_error(got.error());
-    if (*got == 0) break;
-    if (staged->size() + *got > size) {
-      co_return make_error(ErrorCode::invalid, Subject::digest, "the peer sent more bytes than the size of the blob");
-    }
-    HANSA_CO_CHECK(co_await staged->append(buffer.first(*got)));
-    if (on_progress) on_progress(staged->size());
-  }
-  if (staged->size() < size) co_return make_error(ErrorCode::disconnected, "the transfer of the blob ended early");
-  co_return Result<void>{};
-}
-
 io::Task<Result<void>> append_stream(std::shared_ptr<io::ByteSource> body, std::shared_ptr<blob::StagedBlob> staged,
                                      io::Duration stall_timeout) {
-  const Memory memory = make_memory(transfer_buffer_size);
-  const Bytes buffer(memory.get(), transfer_buffer_size);
+  const Memory memory = make_memory(blob::transfer_buffer_size);
+  const Bytes buffer(memory.get(), blob::transfer_buffer_size);
   while (true) {
     HANSA_CO_TRY(const std::size_t got, co_await io::with_deadline(stall_timeout, body->read(buffer)));
     if (got == 0) co_return Result<void>{};

@@ -8,11 +8,11 @@
 
 namespace hansa::cluster {
 
-io::Task<Result<std::shared_ptr<PassThroughReader>>> PassThroughFetcher::open_at(
-    io::NodeId source, oci::Digest digest, MemoryBudget::Reservation reservation) {
+io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> PassThroughFetcher::open_at(
+    io::NodeId source, oci::Digest digest, blob::MemoryBudget::Reservation reservation) {
   auto response = co_await call_peer(ports_.peers, options_.request_timeout, std::move(source), "blob.get",
                                      wire::encode_get_arguments(digest, 0, {}));
-  if (!response) co_return as_peer_error(response.error());
+  if (!response) co_return blob::as_origin_error(response.error());
   HANSA_CO_TRY(const auto size, wire::decode_size(response->result));
   if (size > 0 && response->body == nullptr) {
     co_return make_error(ErrorCode::disconnected, "the peer's response has no body");
@@ -20,8 +20,8 @@ io::Task<Result<std::shared_ptr<PassThroughReader>>> PassThroughFetcher::open_at
   if (size == 0 && oci::Digest::compute(digest.algorithm(), {}) != digest) {
     co_return make_error(ErrorCode::invalid, Subject::digest, "the peer sent no data for a blob that is not empty");
   }
-  co_return std::make_shared<PassThroughReader>(digest, size, std::move(response->body), options_.fetch_stall_timeout,
-                                                std::move(reservation));
+  co_return std::make_shared<blob::PassThroughReader>(digest, size, std::move(response->body),
+                                                      options_.fetch_stall_timeout, std::move(reservation));
 }
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::read_into_memory(oci::Digest digest) {
@@ -36,7 +36,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::read_int
     const std::uint64_t size = (*reader)->size();
     if (size > max_uncached_size) co_return no_space_for_blob(digest);
     HANSA_CO_TRY(auto reservation, memory_.reserve(size, uncached_headroom_factor * size));
-    auto buffered = co_await read_whole(*std::move(reader), std::move(reservation));
+    auto buffered = co_await blob::read_whole(*std::move(reader), std::move(reservation));
     if (buffered || buffered.error().code == ErrorCode::cancelled) co_return buffered;
     append_failure(failures, source.id, buffered.error().message);
   }

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "cluster/replication/pass_through.h"
+#include "blob/fetch/pass_through.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
 
@@ -38,14 +38,14 @@ class PassThroughFetcher {
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> stream(oci::Digest digest);
 
  private:
-  io::Task<Result<std::shared_ptr<PassThroughReader>>> open_at(io::NodeId source, oci::Digest digest,
-                                                               MemoryBudget::Reservation reservation);
+  io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> open_at(io::NodeId source, oci::Digest digest,
+                                                                     blob::MemoryBudget::Reservation reservation);
 
   const ReplicationPorts ports_;
   const ReplicationOptions options_;
   PeerSelector& selector_;
-  MemoryBudget memory_{"blobs buffered in memory while the disk is full", max_uncached_memory};
-  MemoryBudget streams_{"large blobs streamed from peers while the disk is full", max_pass_through_streams};
+  blob::MemoryBudget memory_{"blobs buffered in memory while the disk is full", max_uncached_memory};
+  blob::MemoryBudget streams_{"large blobs streamed from peers while the disk is full", max_pass_through_streams};
 };
 
 }  // namespace hansa::cluster

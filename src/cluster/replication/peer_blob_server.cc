@@ -39,7 +39,7 @@ class PartialBlobSource final : public io::ByteSource {
 }  // namespace
 
 PeerBlobServer::PeerBlobServer(const ReplicationPorts& ports, const ReplicationOptions& options,
-                               StagingRegistry& staging, const InFlightFetches& in_flight)
+                               StagingRegistry& staging, const blob::InFlightFetches& in_flight)
     : ports_(ports),
       options_(options),
       staging_(staging),
@@ -89,7 +89,7 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::on_get(io::PeerRequest reques
 
 io::Task<Result<io::PeerResponse>> PeerBlobServer::serve_partial(oci::Digest digest, std::uint64_t offset,
                                                                  wire::GetOptions get) {
-  PartialReplica partial = in_flight_.find_partial(digest);
+  blob::PartialReplica partial = in_flight_.find_partial({.digest = digest});
   if (!partial.blob || partial.distance > get.distance || offset > partial.blob->size()) {
     co_return make_error(ErrorCode::not_found, Subject::blob, "this member does not have blob " + digest.text());
   }
@@ -116,7 +116,8 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::on_put(io::PeerRequest reques
   HANSA_CO_TRY(const auto permit, co_await receives_.take(options_.peer_queue_timeout));
   const StagingRegistry::Entry staging(staging_, "peer-", ports_.random);
   HANSA_CO_TRY(auto staged, co_await ports_.blobs.create_staged(staging.id(), arguments.digest.algorithm()));
-  auto received = co_await append_all(std::move(request.body), staged, arguments.size, options_.send_stall_timeout);
+  auto received =
+      co_await blob::append_all(std::move(request.body), staged, arguments.size, options_.send_stall_timeout);
   if (received) {
     auto finished = co_await ports_.blobs.finish(staged, arguments.digest);
     if (finished) co_return io::PeerResponse{.result = wire::encode_receipt(*finished), .body = nullptr};

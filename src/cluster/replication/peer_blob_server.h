@@ -11,9 +11,9 @@
 #include <cstdint>
 #include <memory>
 
+#include "blob/fetch/in_flight_fetches.h"
 #include "cluster/peer_dispatch.h"
 #include "cluster/replication/blob_wire.h"
-#include "cluster/replication/in_flight_fetches.h"
 #include "cluster/replication/replication_options.h"
 #include "cluster/replication/staging_registry.h"
 #include "io/semaphore.h"
@@ -23,7 +23,7 @@ namespace hansa::cluster {
 class PeerBlobServer {
  public:
   PeerBlobServer(const ReplicationPorts& ports, const ReplicationOptions& options, StagingRegistry& staging,
-                 const InFlightFetches& in_flight);
+                 const blob::InFlightFetches& in_flight);
 
   // Registers the handlers of the three verbs.
   void serve(PeerDispatch& dispatch);
@@ -46,7 +46,7 @@ class PeerBlobServer {
   const ReplicationPorts ports_;
   const ReplicationOptions options_;
   StagingRegistry& staging_;
-  const InFlightFetches& in_flight_;
+  const blob::InFlightFetches& in_flight_;
   io::Semaphore receives_;
   io::Semaphore serves_;
   io::Semaphore bulk_serves_;

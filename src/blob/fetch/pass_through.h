@@ -1,5 +1,4 @@
-// Readers for blobs that pass from a peer to a client through memory, because the local disk is full.
-// PassThroughFetcher creates them.
+// Readers for blobs that pass from their origin to a client through memory, because they cannot be stored locally.
 #pragma once
 
 #include <atomic>
@@ -14,7 +13,7 @@
 #include "io/time.h"
 #include "oci/digest.h"
 
-namespace hansa::cluster {
+namespace hansa::blob {
 
 // Limits the total amount of a resource that is in use.
 //
@@ -34,13 +33,13 @@ class MemoryBudget {
   const std::shared_ptr<std::atomic<std::uint64_t>> reserved_ = std::make_shared<std::atomic<std::uint64_t>>(0);
 };
 
-// Streams a blob from a peer and hashes it on the way. It serves one caller, which may start at any offset but can only
-// read forwards. The last blob::withheld_tail bytes are released only after the digest is verified (H11). read() fails
+// Streams a blob from its origin and hashes it on the way. It serves one caller, which may start at any offset but can only
+// read forwards. The last withheld_tail bytes are released only after the digest is verified (H11). read() fails
 // with:
 //   ErrorCode::timeout        if no byte arrives for `stall_timeout`
-//   ErrorCode::disconnected   if the peer's response ends early
+//   ErrorCode::disconnected   if the origin's response ends early
 //   ErrorCode::invalid        if the data does not match the digest
-class PassThroughReader final : public blob::BlobReader {
+class PassThroughReader final : public BlobReader {
  public:
   PassThroughReader(oci::Digest digest, std::uint64_t size, std::shared_ptr<io::ByteSource> body,
                     io::Duration stall_timeout, MemoryBudget::Reservation reservation)
@@ -73,7 +72,7 @@ class PassThroughReader final : public blob::BlobReader {
 };
 
 // A verified blob in memory. Any number of callers may read it concurrently.
-class MemoryReader final : public blob::BlobReader {
+class MemoryReader final : public BlobReader {
  public:
   MemoryReader(std::vector<std::byte> bytes, MemoryBudget::Reservation memory)
       : bytes_(std::move(bytes)), memory_(std::move(memory)) {}
@@ -89,7 +88,7 @@ class MemoryReader final : public blob::BlobReader {
 };
 
 // Reads all of `source` into a MemoryReader. Fails with the errors of PassThroughReader.
-io::Task<Result<std::shared_ptr<blob::BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> source,
-                                                               MemoryBudget::Reservation memory);
+io::Task<Result<std::shared_ptr<BlobReader>>> read_whole(std::shared_ptr<PassThroughReader> source,
+                                                         MemoryBudget::Reservation memory);
 
-}  // namespace hansa::cluster
+}  // namespace hansa::blob

@@ -1,12 +1,14 @@
-// InFlightFetches is the table of running fetches, with one entry per digest. It lets any number of callers share one
-// fetch, and lets PeerBlobServer serve a blob that this node is still receiving.
+// InFlightFetches is the table of running fetches, with one entry per key. It lets any number of callers share one
+// fetch, and lets a node serve its peers a blob that it is still receiving.
 //
 // Thread safety: all methods are thread-safe. A waiter resumes on its own executor.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "base/mutex.h"
@@ -15,7 +17,16 @@
 #include "io/wait.h"
 #include "oci/digest.h"
 
-namespace hansa::cluster {
+namespace hansa::blob {
+
+// Callers share a fetch if their keys are equal.
+struct FetchKey {
+  oci::Digest digest;
+  // Separates fetches that must not stand in for each other, such as those from different buckets or with different
+  // credentials.
+  std::string domain = {};
+  std::strong_ordering operator<=>(const FetchKey&) const = default;
+};
 
 // The "distance" of a node that is fetching a blob is the number of hops between it and a complete replica. A node
 // fetches only from peers with a smaller distance than its own, so two nodes never wait for each other (T9).
@@ -23,14 +34,14 @@ inline constexpr std::uint64_t max_distance = 16;
 
 // A blob that this node is receiving, and this node's distance from a complete replica.
 struct PartialReplica {
-  std::shared_ptr<blob::PartialBlob> blob;  // Null until a peer has responded.
+  std::shared_ptr<PartialBlob> blob;  // Null until the origin has responded.
   std::uint64_t distance = max_distance;
 };
 
 // Where a waiter finds the blob. If both fields are null, the blob is in the local store.
 struct FetchResult {
-  std::shared_ptr<blob::PartialBlob> partial;  // The blob is still arriving.
-  std::shared_ptr<blob::BlobReader> uncached;  // The blob is in memory, because the local disk is full.
+  std::shared_ptr<PartialBlob> partial;  // The blob is still arriving.
+  std::shared_ptr<BlobReader> uncached;  // The blob is in memory, because the local disk is full.
 };
 
 enum class WaitUntil : std::uint8_t {
@@ -42,21 +53,23 @@ class InFlightFetches {
  public:
   using Waiter = io::Completion<Result<FetchResult>>;
 
-  // Adds a waiter to the fetch of `digest`. Returns true if there was no such fetch. The caller must then start it, and
+  // Adds a waiter to the fetch of `key`. Returns true if there was no such fetch. The caller must then start it, and
   // call finish() when it ends.
-  bool join(const oci::Digest& digest, bool background, WaitUntil until, const Waiter& waiter);
+  bool join(const FetchKey& key, bool background, WaitUntil until, const Waiter& waiter);
+  // Works like join() for a background fetch that the caller does not wait for.
+  bool add(const FetchKey& key);
   // Makes the partial replica available to peers. An empty value withdraws the previous one.
-  void set_partial(const oci::Digest& digest, PartialReplica partial);
+  void set_partial(const FetchKey& key, PartialReplica partial);
   // Passes the partial blob to the waiters for the first bytes. Call it only after a successful write. Until then the
   // disk may turn out to be full, which would cut off the clients that already read from the partial blob.
-  void note_bytes_written(const oci::Digest& digest);
+  void note_bytes_written(const FetchKey& key);
   // Removes the fetch, ends its partial blob and passes `result` to the remaining waiters.
-  void finish(const oci::Digest& digest, const Result<FetchResult>& result);
+  void finish(const FetchKey& key, const Result<FetchResult>& result);
 
-  // Returns true if a client has joined the fetch of `digest`.
-  bool is_urgent(const oci::Digest& digest) const;
-  // Returns the partial replica of `digest`, or an empty value if there is none.
-  PartialReplica find_partial(const oci::Digest& digest) const;
+  // Returns true if a client has joined the fetch of `key`.
+  bool is_urgent(const FetchKey& key) const;
+  // Returns the partial replica of `key`, or an empty value if there is none.
+  PartialReplica find_partial(const FetchKey& key) const;
 
  private:
   struct InFlightFetch {
@@ -68,7 +81,7 @@ class InFlightFetches {
   };
 
   mutable Mutex mutex_;
-  std::map<oci::Digest, InFlightFetch> fetches_ HANSA_GUARDED_BY(mutex_);
+  std::map<FetchKey, InFlightFetch> fetches_ HANSA_GUARDED_BY(mutex_);
 };
 
-}  // namespace hansa::cluster
+}  // namespace hansa::blob

@@ -1,15 +1,15 @@
-#include "cluster/replication/in_flight_fetches.h"
+#include "blob/fetch/in_flight_fetches.h"
 
 #include <utility>
 
-namespace hansa::cluster {
+namespace hansa::blob {
 
-bool InFlightFetches::join(const oci::Digest& digest, bool background, WaitUntil until, const Waiter& waiter) {
-  std::shared_ptr<blob::PartialBlob> partial;
+bool InFlightFetches::join(const FetchKey& key, bool background, WaitUntil until, const Waiter& waiter) {
+  std::shared_ptr<PartialBlob> partial;
   bool is_new = false;
   {
     const MutexLock guard(mutex_);
-    const auto [entry, inserted] = fetches_.try_emplace(digest);
+    const auto [entry, inserted] = fetches_.try_emplace(key);
     is_new = inserted;
     InFlightFetch& fetch = entry->second;
     if (!background) fetch.urgent = true;
@@ -20,20 +20,25 @@ bool InFlightFetches::join(const oci::Digest& digest, bool background, WaitUntil
   return is_new;
 }
 
-void InFlightFetches::set_partial(const oci::Digest& digest, PartialReplica partial) {
+bool InFlightFetches::add(const FetchKey& key) {
   const MutexLock guard(mutex_);
-  const auto entry = fetches_.find(digest);
+  return fetches_.try_emplace(key).second;
+}
+
+void InFlightFetches::set_partial(const FetchKey& key, PartialReplica partial) {
+  const MutexLock guard(mutex_);
+  const auto entry = fetches_.find(key);
   if (entry == fetches_.end()) return;
   entry->second.partial = std::move(partial);
   entry->second.has_bytes = false;
 }
 
-void InFlightFetches::note_bytes_written(const oci::Digest& digest) {
+void InFlightFetches::note_bytes_written(const FetchKey& key) {
   std::vector<Waiter> waiters;
-  std::shared_ptr<blob::PartialBlob> partial;
+  std::shared_ptr<PartialBlob> partial;
   {
     const MutexLock guard(mutex_);
-    const auto entry = fetches_.find(digest);
+    const auto entry = fetches_.find(key);
     if (entry == fetches_.end() || std::exchange(entry->second.has_bytes, true)) return;
     partial = entry->second.partial.blob;
     waiters.swap(entry->second.first_bytes_waiters);
@@ -41,11 +46,11 @@ void InFlightFetches::note_bytes_written(const oci::Digest& digest) {
   for (const auto& waiter : waiters) waiter.complete(FetchResult{.partial = partial, .uncached = nullptr});
 }
 
-void InFlightFetches::finish(const oci::Digest& digest, const Result<FetchResult>& result) {
+void InFlightFetches::finish(const FetchKey& key, const Result<FetchResult>& result) {
   InFlightFetch fetch;
   {
     const MutexLock guard(mutex_);
-    const auto entry = fetches_.find(digest);
+    const auto entry = fetches_.find(key);
     fetch = std::move(entry->second);
     fetches_.erase(entry);
   }
@@ -54,16 +59,16 @@ void InFlightFetches::finish(const oci::Digest& digest, const Result<FetchResult
   for (const auto& waiter : fetch.first_bytes_waiters) waiter.complete(result);
 }
 
-bool InFlightFetches::is_urgent(const oci::Digest& digest) const {
+bool InFlightFetches::is_urgent(const FetchKey& key) const {
   const MutexLock guard(mutex_);
-  const auto entry = fetches_.find(digest);
+  const auto entry = fetches_.find(key);
   return entry != fetches_.end() && entry->second.urgent;
 }
 
-PartialReplica InFlightFetches::find_partial(const oci::Digest& digest) const {
+PartialReplica InFlightFetches::find_partial(const FetchKey& key) const {
   const MutexLock guard(mutex_);
-  const auto entry = fetches_.find(digest);
+  const auto entry = fetches_.find(key);
   return entry == fetches_.end() ? PartialReplica{} : entry->second.partial;
 }
 
-}  // namespace hansa::cluster
+}  // namespace hansa::blob

@@ -1,4 +1,4 @@
-#include "cluster/replication/pass_through.h"
+#include "blob/fetch/pass_through.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include "blob/fetch/partial_blob.h"
 #include "sim/ports/world.h"
 
-namespace hansa::cluster {
+namespace hansa::blob {
 namespace {
 
 const std::string text(1'000'000, 'u');
@@ -53,7 +53,7 @@ TEST_F(PassThroughReaderTest, ReadsFromAnyStartOffset) {
 TEST_F(PassThroughReaderTest, WithholdsTheTailIfDigestOrSizeDoNotMatch) {
   const ReadResult got = read(make_reader(oci::Digest(), text.size()), 0);
   EXPECT_EQ(got.error, ErrorCode::invalid);
-  EXPECT_LE(got.bytes.size(), text.size() - blob::withheld_tail);
+  EXPECT_LE(got.bytes.size(), text.size() - withheld_tail);
   EXPECT_EQ(read(make_reader(right, text.size() + 1), 0).error, ErrorCode::disconnected);
   EXPECT_EQ(read(make_reader(right, text.size() - 1), 0).error, ErrorCode::invalid);
 }
@@ -70,4 +70,4 @@ TEST(MemoryBudget, ReservationIsReleasedWithItsHandle) {
 }
 
 }  // namespace
-}  // namespace hansa::cluster
+}  // namespace hansa::blob
