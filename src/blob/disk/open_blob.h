@@ -1,4 +1,4 @@
-// Open blob files with the verification state of their chunks, and an LRU cache of them. Private to the store.
+// Open blob files with the verification state of their chunks, and an LRU cache of them.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// A file in staging/ with the running hash and chunk checksums of its content. Private to the store.
+// A file in staging/ with the running hash and chunk checksums of its content.
 #pragma once
 
 #include <functional>

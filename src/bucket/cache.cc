@@ -1,0 +1,291 @@
+#include "bucket/cache.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "blob/disk/staged.h"
+#include "io/wait.h"
+
+namespace hansa::bucket {
+namespace {
+
+constexpr std::size_t max_open_files = 1024;
+constexpr std::size_t max_open_file_memory = 16 * MiB;  // For the checksums of open files.
+
+Error not_cached(const oci::Digest& digest) {
+  return make_error(ErrorCode::not_found, Subject::blob, "blob " + digest.text() + " is not in the cache");
+}
+
+}  // namespace
+
+// A temporary file and its reservation, until install() makes it part of the cache. All methods block.
+class Cache::NewFile {
+ public:
+  NewFile(Cache& cache, std::string name) : cache_(cache), name_(std::move(name)) {}
+  ~NewFile() {
+    if (reserved_) cache_.index_.release(*reserved_);
+  }
+  NewFile(const NewFile&) = delete;
+  NewFile& operator=(const NewFile&) = delete;
+
+  bool is_open() const { return file_ != nullptr; }
+
+  Result<void> create(std::uint64_t size) {
+    HANSA_CHECK(cache_.reserve_now(size));
+    reserved_ = size;
+    auto file = cache_.environment_.create_temporary(name_);
+    if (!file) return cache_.write_failed(std::move(file).error());
+    file_ = *std::move(file);
+    return {};
+  }
+
+  Result<void> write(std::uint64_t offset, ConstBytes data) {
+    auto written = file_->write(offset, data);
+    if (!written) return cache_.write_failed(std::move(written).error());
+    return {};
+  }
+
+  Result<void> install(const oci::Digest& digest, ChunkSums sums) {
+    const CacheEntry entry = cache_.index_.new_entry(digest, *reserved_);
+    HANSA_CHECK(write(entry.size, as_bytes(blob::disk::encode_sidecar(digest, entry.size, sums))));
+    io::Disk& disk = cache_.environment_.ports.disk;
+    auto renamed = disk.rename(path(), cache_.path_of(entry));
+    if (!renamed && renamed.error().code == ErrorCode::not_found && disk.make_directories(cache_.directory())) {
+      renamed = disk.rename(path(), cache_.path_of(entry));
+    }
+    if (!renamed) return cache_.write_failed(std::move(renamed).error());
+    reserved_.reset();
+    if (const auto replaced = cache_.index_.commit(entry)) cache_.remove_file(*replaced);
+    auto blob = std::make_shared<blob::disk::OpenBlob>(digest, std::move(file_), entry.size, std::move(sums));
+    blob->mark_verified(cache_.environment_.ports.clock.boot());
+    cache_.open_files_.insert(std::move(blob));
+    return {};
+  }
+
+  void remove() {
+    if (!is_open()) return;
+    // The next start removes a file that stays.
+    [[maybe_unused]] const auto removed = cache_.environment_.ports.disk.remove(path());
+    file_.reset();
+  }
+
+ private:
+  std::string path() const { return cache_.environment_.temporary_path(name_); }
+
+  Cache& cache_;
+  const std::string name_;
+  std::optional<std::uint64_t> reserved_;  // The size of the blob.
+  std::unique_ptr<io::File> file_;
+};
+
+// A blob that the Fetcher is writing. check_space() creates the file.
+class Cache::Fill final : public blob::StagedBlob {
+ public:
+  Fill(Cache& cache, std::string id, oci::Algorithm algorithm) : file(cache, std::move(id)), hasher(algorithm) {}
+
+  std::uint64_t size() const override { return hasher.size(); }
+  oci::Algorithm algorithm() const override { return hasher.algorithm(); }
+  bool usable() const override { return file.is_open(); }
+  io::Task<Result<void>> check_space(std::uint64_t more) override {
+    return io::blocking(io::Pool::disk, [this, more] { return file.create(more); });
+  }
+  io::Task<Result<void>> append(ConstBytes data) override {
+    return io::blocking(io::Pool::disk, [this, data]() -> Result<void> {
+      HANSA_CHECK(file.write(hasher.size(), data));
+      hasher.update_now(data);
+      return {};
+    });
+  }
+  io::Task<Result<void>> append_direct(ConstBytes data) override { return append(data); }
+
+  NewFile file;
+  ContentHasher hasher;
+};
+
+class Cache::Reader final : public blob::BlobReader {
+ public:
+  Reader(Cache& cache, CacheEntry entry, std::shared_ptr<blob::disk::OpenBlob> blob)
+      : cache_(cache), entry_(entry), blob_(std::move(blob)) {}
+
+  std::uint64_t size() const override { return blob_->size(); }
+  int descriptor() const override { return blob_->file().descriptor(); }
+  bool is_verified(std::uint64_t offset, std::uint64_t length) const override {
+    return blob_->is_verified(offset, length, now(), verify_every());
+  }
+  io::Task<Result<void>> verify(std::uint64_t offset, std::uint64_t length) override {
+    if (is_verified(offset, length)) co_return Result<void>{};
+    auto work = [this, offset, length] { return checked(blob_->verify(offset, length, now(), verify_every())); };
+    co_return co_await io::blocking(io::Pool::disk, std::move(work));
+  }
+  io::Task<Result<std::size_t>> read(std::uint64_t offset, Bytes out) override {
+    return io::blocking(io::Pool::disk,
+                        [this, offset, out] { return checked(blob_->read(offset, out, now(), verify_every())); });
+  }
+
+ private:
+  io::BootTime now() const { return cache_.environment_.ports.clock.boot(); }
+  io::Duration verify_every() const { return cache_.environment_.options.cache.verify_every; }
+
+  template <class T>
+  Result<T> checked(Result<T> result) {
+    if (result) return result;
+    cache_.remove_unusable(entry_, result.error());
+    return make_error(ErrorCode::unavailable, Subject::blob,
+                      "the cached copy of blob " + entry_.digest.text() + " cannot be read; try again");
+  }
+
+  Cache& cache_;
+  const CacheEntry entry_;
+  const std::shared_ptr<blob::disk::OpenBlob> blob_;
+};
+
+Cache::Cache(Environment& environment)
+    : environment_(environment),
+      index_(environment.options.cache.max_bytes, environment.options.cache.max_files),
+      open_files_(max_open_files, max_open_file_memory) {}
+
+io::Task<void> Cache::load() {
+  auto work = [this] { return load_now(); };
+  const auto loaded = co_await io::blocking(io::Pool::disk, std::move(work));
+  if (!loaded) pause(loaded.error());
+}
+
+Result<void> Cache::load_now() {
+  io::Disk& disk = environment_.ports.disk;
+  HANSA_CHECK(disk.make_directories(directory()));
+  HANSA_CHECK(disk.make_directories(environment_.temporary_directory()));
+  HANSA_TRY(const auto files, disk.list(directory()));
+  std::vector<CacheEntry> entries;
+  for (const auto& file : files) {
+    if (const auto entry = CacheEntry::parse(file.name)) entries.push_back(*entry);
+  }
+  for (const CacheEntry& entry : index_.load(std::move(entries))) remove_file(entry);
+  HANSA_TRY(const auto leftovers, disk.list(environment_.temporary_directory()));
+  for (const auto& file : leftovers) HANSA_CHECK(disk.remove(environment_.temporary_path(file.name)));
+  return {};
+}
+
+bool Cache::is_paused() const {
+  return environment_.ports.clock.boot().since_boot < paused_until_.load();
+}
+
+void Cache::pause(const Error& error) {
+  ++environment_.cache_errors;
+  const io::Duration now = environment_.ports.clock.boot().since_boot;
+  if (paused_until_.exchange(now + cache_pause) > now) return;
+  environment_.ports.log.warn("failed to use the cache directory, so blobs are served without being cached",
+                              {{"path", environment_.options.directory}, {"error", error.message}});
+}
+
+Error Cache::write_failed(Error error) {
+  pause(error);
+  if (error.code != ErrorCode::out_of_space) error.code = ErrorCode::io;
+  return error;
+}
+
+// ---- Reading ----------------------------------------------------------------------------------------------------
+
+io::Task<Result<std::shared_ptr<blob::BlobReader>>> Cache::open(oci::Digest digest) {
+  const auto entry = index_.use(digest);
+  if (!entry) co_return not_cached(digest);
+  auto blob = open_files_.find(digest);
+  if (blob == nullptr) {
+    auto work = [this, &entry]() -> std::shared_ptr<blob::disk::OpenBlob> {
+      auto opened = open_now(*entry);
+      if (!opened) remove_unusable(*entry, opened.error());
+      return opened.value_or(nullptr);
+    };
+    blob = co_await io::blocking(io::Pool::disk, std::move(work));
+    if (blob == nullptr) co_return not_cached(digest);
+  }
+  co_return std::shared_ptr<blob::BlobReader>(std::make_shared<Reader>(*this, *entry, std::move(blob)));
+}
+
+Result<std::shared_ptr<blob::disk::OpenBlob>> Cache::open_now(const CacheEntry& entry) {
+  HANSA_TRY(auto file, environment_.ports.disk.open(path_of(entry), io::OpenMode::read));
+  std::vector<std::byte> trailer(blob::disk::sidecar_size(entry.size));
+  HANSA_TRY(const std::size_t count, file->read(entry.size, trailer));
+  auto sums = blob::disk::decode_sidecar(ConstBytes(trailer).first(count), entry.digest, entry.size);
+  if (!sums) return make_error(ErrorCode::corrupt, Subject::blob, "the checksums in the file are damaged");
+  auto blob = std::make_shared<blob::disk::OpenBlob>(entry.digest, std::move(file), entry.size, *std::move(sums));
+  open_files_.insert(blob);
+  // An open file would keep the space of an entry that was evicted meanwhile.
+  if (!index_.contains(entry.digest)) open_files_.drop(entry.digest);
+  return blob;
+}
+
+void Cache::remove_unusable(const CacheEntry& entry, const Error& error) {
+  open_files_.drop(entry.digest);
+  if (!index_.remove(entry)) return;
+  ++environment_.cache_errors;
+  environment_.ports.log.warn("removed an unusable file from the cache",
+                              {{"path", path_of(entry)}, {"error", error.message}});
+  remove_file(entry);
+}
+
+void Cache::remove_file(const CacheEntry& entry) {
+  const auto removed = environment_.ports.disk.remove(path_of(entry));
+  open_files_.drop(entry.digest);
+  // The pause keeps a cache that cannot evict from growing quickly.
+  if (!removed && removed.error().code != ErrorCode::not_found) pause(removed.error());
+}
+
+// ---- Writing ----------------------------------------------------------------------------------------------------
+
+Result<void> Cache::reserve_now(std::uint64_t size) {
+  std::uint64_t shortfall = 0;
+  if (const auto space = environment_.ports.disk.space(environment_.options.directory)) {
+    const std::uint64_t wanted =
+        cached_file_size(size) + std::min(environment_.options.cache.min_free_bytes, space->total / 4);
+    shortfall = wanted - std::min(wanted, space->available);
+  }
+  const auto evicted = index_.reserve(size, shortfall);
+  if (!evicted) return make_error(ErrorCode::out_of_space, Subject::blob, "the cache has no space for this blob");
+  environment_.cache_evictions += evicted->size();
+  for (const CacheEntry& entry : *evicted) remove_file(entry);
+  return {};
+}
+
+io::Task<void> Cache::put(oci::Digest digest, io::SharedBytes content, ChunkSums sums) {
+  if (content->empty() || !accepts(content->size()) || index_.contains(digest)) co_return;
+  NewFile file(*this, environment_.new_temporary_name());
+  auto work = [&] {
+    const bool stored =
+        file.create(content->size()) && file.write(0, as_bytes(*content)) && file.install(digest, std::move(sums));
+    if (!stored) file.remove();
+  };
+  co_await io::blocking(io::Pool::disk, std::move(work));
+}
+
+std::shared_ptr<const std::string> Cache::new_staged_id() {
+  return std::make_shared<const std::string>(environment_.new_temporary_name());
+}
+
+io::Task<Result<std::shared_ptr<blob::StagedBlob>>> Cache::create_staged(std::string id, oci::Algorithm algorithm) {
+  co_return std::shared_ptr<blob::StagedBlob>(std::make_shared<Fill>(*this, std::move(id), algorithm));
+}
+
+io::Task<Result<std::shared_ptr<blob::StagedReader>>> Cache::read_staged(std::string id) {
+  auto work = [this, &id] { return environment_.ports.disk.open(environment_.temporary_path(id), io::OpenMode::read); };
+  auto file = co_await io::blocking(io::Pool::disk, std::move(work));
+  if (!file && file.error().code == ErrorCode::not_found) co_return std::move(file).error();
+  if (!file) co_return write_failed(std::move(file).error());
+  co_return std::shared_ptr<blob::StagedReader>(std::make_shared<blob::disk::DiskStagedReader>(*std::move(file)));
+}
+
+io::Task<Result<void>> Cache::finish(std::shared_ptr<blob::StagedBlob> staged, oci::Digest digest) {
+  auto& fill = static_cast<Fill&>(*staged);
+  HANSA_CO_CHECK(fill.hasher.check(digest));
+  auto work = [&fill, &digest] { return fill.file.install(digest, fill.hasher.sums()); };
+  co_return co_await io::blocking(io::Pool::disk, std::move(work));
+}
+
+io::Task<void> Cache::discard(std::shared_ptr<blob::StagedBlob> staged, std::string) {
+  if (staged == nullptr || !staged->usable()) co_return;
+  auto work = [&staged] { static_cast<Fill&>(*staged).file.remove(); };
+  co_await io::blocking(io::Pool::disk, std::move(work));
+}
+
+}  // namespace hansa::bucket
