@@ -33,8 +33,8 @@ class MemoryBudget {
   const std::shared_ptr<std::atomic<std::uint64_t>> reserved_ = std::make_shared<std::atomic<std::uint64_t>>(0);
 };
 
-// Streams a blob from its origin and hashes it on the way. It serves one caller, which may start at any offset but can only
-// read forwards. The last withheld_tail bytes are released only after the digest is verified (H11). read() fails
+// Streams a blob from its origin and hashes it on the way. It serves one caller, which may start at any offset but can
+// only read forwards. The last withheld_tail bytes are released only after the digest is verified (H11). read() fails
 // with:
 //   ErrorCode::timeout        if no byte arrives for `stall_timeout`
 //   ErrorCode::disconnected   if the origin's response ends early
