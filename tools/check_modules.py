@@ -18,7 +18,7 @@ def read_modules():
     for number, line in enumerate((ROOT / 'tools/modules.txt').read_text().splitlines(), 1):
         if not line or line.startswith('#'):
             continue
-        match = re.match(r'^([a-z/_]+)\s*:([^|]*)\|\s*(?:third:(.*))?$', line)
+        match = re.match(r'^([a-z0-9/_]+)\s*:([^|]*)\|\s*(?:third:(.*))?$', line)
         if not match:
             sys.exit(f'tools/modules.txt:{number}: expected "module : imports | third: prefixes"')
         for imported in match[2].split():
@@ -41,7 +41,7 @@ def dependencies(file, modules):
         bracket, header = match.groups()
         if bracket == '"':
             yield number, header, module_of(header, modules)
-        elif ('/' in header or header.endswith('.h')) and not SYSTEM_HEADER.match(header):
+        elif ('/' in header or header.endswith(('.h', '.hpp'))) and not SYSTEM_HEADER.match(header):
             yield number, header, re.sub(r'/.*', '/', header)
 
 

@@ -17,6 +17,7 @@
 #include "base/mutex.h"
 #include "base/result.h"
 #include "io/clock.h"
+#include "io/http_retry.h"
 #include "io/semaphore.h"
 #include "io/wait.h"
 
@@ -49,7 +50,7 @@ class CredentialCache {
 
   CredentialCache(io::Clock& clock, Logger& log, Fetch fetch) : clock_(clock), log_(log), fetch_(std::move(fetch)) {}
 
-  // Returns valid credentials, or the error of the last fetch.
+  // Returns valid credentials, or the error of the last fetch, which is transient or ErrorCode::unauthenticated.
   io::Task<Result<T>> get() {
     Plan plan = make_plan();
     if (plan.answer) co_return std::move(*plan.answer);
@@ -108,6 +109,8 @@ class CredentialCache {
     fetched_at_ = now();
     if (!fetched) {
       error_ = std::move(fetched).error().with_context("failed to obtain credentials");
+      // A missing token file must not look like a missing object.
+      if (!io::is_transient(error_->code)) error_->code = ErrorCode::unauthenticated;
       return is_valid() ? Result<T>(*value_) : Result<T>(*error_);
     }
     error_.reset();

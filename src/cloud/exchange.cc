@@ -18,18 +18,6 @@ namespace {
 // Hashing this much takes about as long as a round trip to a thread pool.
 constexpr std::size_t max_bytes_hashed_on_loop = 64 * KiB;
 
-Result<std::string> read_bounded_file(io::Disk& disk, const std::string& path) {
-  HANSA_TRY(const auto file, disk.open(path, io::OpenMode::read));
-  HANSA_TRY(const std::uint64_t size, file->size());
-  if (size > max_credential_file_bytes) {
-    return make_error(ErrorCode::invalid, path + " is too large to be a file of credentials");
-  }
-  std::string text(size, '\0');
-  HANSA_TRY(const std::size_t count, file->read(0, std::as_writable_bytes(std::span(text))));
-  text.resize(count);
-  return text;
-}
-
 // Returns the size of the object if the response has exactly the bytes of `range`.
 std::optional<std::uint64_t> size_if_matching(const io::HttpAnswer& answer,
                                               std::optional<object_store::ByteRange> range) {
@@ -106,8 +94,20 @@ io::Task<std::string> content_md5(io::SharedBytes body) {
 }
 
 io::Task<Result<std::string>> read_credential_file(io::Disk& disk, std::string path) {
-  auto read = [&disk, &path] { return read_bounded_file(disk, path); };
+  auto read = [&disk, &path] { return read_credential_file_now(disk, path); };
   co_return co_await io::blocking(io::Pool::disk, read);
+}
+
+Result<std::string> read_credential_file_now(io::Disk& disk, const std::string& path) {
+  HANSA_TRY(const auto file, disk.open(path, io::OpenMode::read));
+  HANSA_TRY(const std::uint64_t size, file->size());
+  if (size > max_credential_file_bytes) {
+    return make_error(ErrorCode::invalid, path + " is too large to be a file of credentials");
+  }
+  std::string text(size, '\0');
+  HANSA_TRY(const std::size_t count, file->read(0, std::as_writable_bytes(std::span(text))));
+  text.resize(count);
+  return text;
 }
 
 }  // namespace hansa::cloud

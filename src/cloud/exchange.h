@@ -57,5 +57,7 @@ Result<object_store::ObjectBody> object_body(io::HttpAnswer answer, std::optiona
 io::Task<std::string> content_md5(io::SharedBytes body);
 // Reads a key file or a token file on Pool::disk. A missing file is ErrorCode::not_found.
 io::Task<Result<std::string>> read_credential_file(io::Disk& disk, std::string path);
+// Like read_credential_file(), but blocks.
+Result<std::string> read_credential_file_now(io::Disk& disk, const std::string& path);
 
 }  // namespace hansa::cloud
