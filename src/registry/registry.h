@@ -69,6 +69,8 @@ struct BlobPull {
   std::string client;           // The client's address, used to recognise a retry. May be empty.
   std::string ticket;           // Replaces the credentials if another node redirected the client here (ticket.h).
   std::string user_agent = {};  // Some clients refuse a redirect to a private IP address.
+  // If it is not 0, the range above is the whole blob, but the caller will read only this many bytes at its end.
+  std::uint64_t suffix = 0;
 };
 
 // Directs the client to another node or to a bucket for the blob's data.

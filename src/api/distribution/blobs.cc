@@ -137,6 +137,7 @@ registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
     const PullSpan span = span_of(*field);
     pull.offset = span.offset;
     pull.length = span.length;
+    pull.suffix = suffix_of(*field);
   }
   return pull;
 }

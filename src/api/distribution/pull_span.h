@@ -19,4 +19,7 @@ struct PullSpan {
 // until the digest is verified (P4).
 PullSpan span_of(std::string_view range);
 
+// Returns N if the value of a Range header is "bytes=-N", and otherwise 0.
+std::uint64_t suffix_of(std::string_view range);
+
 }  // namespace hansa::api::distribution

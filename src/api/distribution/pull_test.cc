@@ -87,6 +87,18 @@ TEST_F(PullTest, BlobRedirectCarriesTicket) {
   EXPECT_EQ(fixture.get(blob_url, {{"If-None-Match", "*"}}).status, 304) << "a conditional hit is not redirected";
 }
 
+TEST_F(PullTest, RedirectWithoutATicketUsesTheUrlUnchanged) {
+  registry.elsewhere = registry::BlobRedirect{.url = "https://bucket.example/key?signature=a%2Fb", .ticket = ""};
+  EXPECT_EQ(header(fixture.get(blob_url), "Location"), registry.elsewhere->url);
+}
+
+TEST_F(PullTest, SuffixRangeIsPassedToTheRegistry) {
+  for (const std::string range : {"bytes=0-", "bytes=5-9", "bytes=-5", "bytes=0-1,5-6"}) {
+    fixture.get(blob_url, {{"Range", range}});
+    EXPECT_EQ(registry.last_pull.suffix, range == "bytes=-5" ? 5U : 0U) << range;
+  }
+}
+
 TEST_F(PullTest, TicketReplacesCredentials) {
   fixture.users.on = true;
   expect_error(fixture.get(blob_url), 401, "UNAUTHORIZED");

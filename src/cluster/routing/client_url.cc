@@ -73,7 +73,8 @@ bool may_redirect_to(std::string_view url, ClientTraits client) {
   const auto parts = parse_client_url(url);
   if (!parts || (client.secure && !parts->tls)) return false;
   const HostKind kind = host_kind(parts->host);
-  return kind == HostKind::global || (kind == HostKind::private_address && client.follows_private);
+  if (kind == HostKind::global) return true;
+  return client.follows_private && (kind == HostKind::private_address || client.on_this_machine);
 }
 
 std::vector<std::string> balancing_limits(Route route, std::span<const std::string> urls) {

@@ -28,9 +28,10 @@ bool follows_private_redirects(std::string_view user_agent);
 struct ClientTraits {
   bool secure = false;           // The client connected over TLS.
   bool follows_private = false;  // See follows_private_redirects().
+  bool on_this_machine = false;  // The client connected from a loopback address. Members do not rely on this.
 };
-// Returns true if `client` may be redirected to `url`. No client is sent from TLS to plain HTTP, or to a loopback,
-// link-local or unspecified IP address.
+// Returns true if `client` may be redirected to `url`. No client is sent from TLS to plain HTTP, and only a client
+// on this machine to a loopback, link-local or unspecified IP address.
 bool may_redirect_to(std::string_view url, ClientTraits client);
 
 // Returns one sentence for each group of clients that is not redirected to some of the members with these URLs.

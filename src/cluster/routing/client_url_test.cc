@@ -46,7 +46,9 @@ TEST(ClientUrl, NoClientIsRedirectedToLocalAddressesOrFromTlsToPlainHttp) {
   for (const char* url : {"http://127.0.0.1:5000", "http://[::1]:5000", "http://169.254.1.1", "http://0.0.0.0:5000",
                           "http://[fe80::1]", "http://[fe80::1%25eth0]", "http://"}) {
     EXPECT_FALSE(may_redirect_to(url, following_client)) << url;
+    EXPECT_FALSE(may_redirect_to(url, {.on_this_machine = true})) << url;
   }
+  EXPECT_TRUE(may_redirect_to("http://127.0.0.1:9000/key", {.follows_private = true, .on_this_machine = true}));
   EXPECT_TRUE(may_redirect_to("https://r1.example", {.secure = true, .follows_private = true}));
   EXPECT_FALSE(may_redirect_to("http://r1.example", {.secure = true, .follows_private = true}));
 }

@@ -37,6 +37,7 @@ struct BlobRead {
   std::uint64_t size = 0;  // The blob's size according to the catalog.
   std::uint64_t offset = 0;
   std::uint64_t length = 0;
+  std::uint64_t suffix = 0;  // See BlobPull::suffix.
 };
 
 struct PlaneRedirect {
