@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
-"""Runs a local Hansa cluster with managed etcd: ./dev cluster up | down | status | kill ID | start ID.
+"""Runs a local Hansa cluster on its own disks or on a bucket: ./dev cluster up | down | status | kill ID | start ID.
 
 All state is in one directory. cluster.json lists the nodes and their ports, and node1/, node2/, ... contain each node's
 configuration, log and data. ID is a node id or a node number (1, 2, ...). HANSA_BINARY and HANSA_ETCD override the
 programs to run. A managed etcd keeps running when its node exits, so `down` stops both.
+
+With `up --store s3`, the nodes are stateless and share a bucket of a local SeaweedFS, whose data is in s3/. With
+`--metadata dynamodb`, their commit log is in a local dynalite, whose data is in dynamodb/.
 """
 import argparse
 import functools
@@ -21,6 +24,8 @@ import subprocess
 import sys
 import time
 import urllib.parse
+
+import store_servers
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 START_SECONDS = 120  # for all nodes to be ready and join; allows for slow fsyncs on a busy machine
@@ -40,15 +45,20 @@ def default_directory():
     return pathlib.Path(state) / 'hansa' / 'dev-cluster'
 
 
-def binaries():
+def hansa_binary():
     hansa = pathlib.Path(os.environ.get('HANSA_BINARY') or ROOT / 'build/release/hansa')
     if not os.access(hansa, os.X_OK):
         raise ClusterError(f'{hansa} not found; run ./dev build or set HANSA_BINARY')
+    return hansa.resolve()
+
+
+def binaries():
+    hansa = hansa_binary()
     etcd = os.environ.get('HANSA_ETCD') or shutil.which('etcd', path=f'{os.environ.get("PATH", "")}:/usr/bin')
     if not etcd or not os.access(etcd, os.X_OK):
         raise ClusterError(f'{etcd or "etcd"} not found; run apt-get install etcd-server or set HANSA_ETCD')
     # Do not resolve an etcd symlink: tests remove it to keep etcd from restarting.
-    return hansa.resolve(), pathlib.Path(etcd).absolute()
+    return hansa, pathlib.Path(etcd).absolute()
 
 
 @functools.cache
@@ -116,6 +126,7 @@ def get(url, timeout=5.0):
 
 class Node:
     """The directory, ports and processes of one node."""
+    environment = {}  # additional variables of the process
 
     def __init__(self, directory, number, ports, etcd, extra=None):
         self.number, self.directory = number, directory / f'node{number}'
@@ -140,14 +151,17 @@ class Node:
         """The member's name in a cluster whose nodes share a host."""
         return urllib.parse.urlsplit(self.url).netloc
 
-    def write_config(self):
-        config = {
+    def base_config(self):
+        return {
             'distSpecVersion': '1.1.1', 'storage': {'rootDirectory': str(self.data)},
             'http': {'address': '127.0.0.1', 'port': str(self.ports['http'])}, 'log': {'level': 'info'},
             'extensions': {'metrics': {'enable': True, 'prometheus': {'path': '/metrics'}}},
             'cluster': {'node': {'url': self.url, 'peer': f'127.0.0.1:{self.ports["peer"]}'}, 'stopDelay': '0s',
                         'metadata': {'managed': {'binary': self.etcd_binary, 'clientPort': self.ports['etcd'],
                                                  'peerPort': self.ports['etcd_peer']}}}}
+
+    def write_config(self):
+        config = self.base_config()
         merge(config, self.extra)
         self.directory.mkdir(parents=True, exist_ok=True)
         self.config.write_text(json.dumps(config, indent=1) + '\n')
@@ -187,7 +201,8 @@ class Node:
         joining = ['--join', join] if join and not is_member else []
         with open(self.log, 'ab') as log:
             self.child = subprocess.Popen([str(hansa), 'serve', *joining, str(self.config)], stdin=subprocess.DEVNULL,
-                                          stdout=log, stderr=log, start_new_session=True)
+                                          stdout=log, stderr=log, start_new_session=True,
+                                          env=os.environ | self.environment)
 
     def is_ready(self):
         if self.child and self.child.poll() is not None:
@@ -228,6 +243,15 @@ class Node:
         return self.etcd_request('GET', '/metrics').decode()
 
 
+class BucketNode(Node):
+    """A stateless node. `extra` names its bucket. It has a new id after each start, so it goes by its number."""
+    environment = store_servers.AWS_CREDENTIALS
+    etcd_pid = None
+
+    def base_config(self):
+        return super().base_config() | {'cluster': {'stopDelay': '0s'}}
+
+
 def etcd_response(connection, method, path, body):
     try:
         connection.request(method, path, body)
@@ -252,6 +276,8 @@ def merge(base, extra):
 
 class Cluster:
     """The nodes in one directory. Their state is saved in cluster.json for later commands."""
+    node_class = Node
+    servers = ()  # the store servers that the cluster runs
 
     def __init__(self, directory, report=lambda text: None):
         self.directory, self.report = pathlib.Path(directory).absolute(), report
@@ -266,14 +292,18 @@ class Cluster:
             raise ClusterError(f'no cluster in {cluster.directory}; run ./dev cluster up --dir {cluster.directory}') from None
         except ValueError as error:
             raise ClusterError(f'{cluster.state} is corrupt ({error}); stop the nodes and remove {cluster.directory}') from None
+        if 'servers' in state:
+            cluster = BucketCluster(directory, report, state['servers'])
         cluster.join_url = state['join']
-        cluster.nodes = [Node(cluster.directory, n['number'], n['ports'], n['etcd']) for n in state['nodes']]
+        cluster.nodes = [cluster.node_class(cluster.directory, n['number'], n['ports'], n['etcd']) for n in state['nodes']]
         return cluster
 
+    def as_state(self):
+        return {'join': self.join_url, 'nodes': [node.as_state() for node in self.nodes]}
+
     def save(self):
-        whole = {'join': self.join_url, 'nodes': [node.as_state() for node in self.nodes]}
         new = self.state.with_suffix('.new')
-        new.write_text(json.dumps(whole, indent=1) + '\n')
+        new.write_text(json.dumps(self.as_state(), indent=1) + '\n')
         new.replace(self.state)
 
     def node(self, name):
@@ -284,9 +314,12 @@ class Cluster:
 
     # --- up ---
 
-    def prepare(self, count, extra=None, node_class=Node):
+    def binaries(self):
+        return binaries()
+
+    def prepare(self, count, extra=None, node_class=None):
         """Creates the directory and the configuration files without starting any process."""
-        binaries()
+        self.binaries()
         if not 1 <= count <= 9:
             raise ClusterError(f'--nodes must be between 1 and 9, not {count}')
         if self.directory.exists() and any(self.directory.iterdir()):
@@ -295,13 +328,13 @@ class Cluster:
         for _ in range(count):
             self.add(node_class, extra)
 
-    def add(self, node_class=Node, extra=None):
+    def add(self, node_class=None, extra=None):
         """Configures one more node without starting it."""
         number = len(self.nodes) + 1
         taken = {port for node in self.nodes for port in node.ports.values()}  # may not be bound yet
         free = [port for port in free_ports(4 + len(taken)) if port not in taken]
         names = dict(zip(('http', 'peer', 'etcd', 'etcd_peer'), free))
-        node = node_class(self.directory, number, names, binaries()[1], extra)
+        node = (node_class or self.node_class)(self.directory, number, names, self.binaries()[1], extra)
         node.write_config()
         self.nodes.append(node)
         return node
@@ -322,7 +355,7 @@ class Cluster:
 
         With `bootstrap`, first initializes the cluster unless it already has a join URL.
         """
-        hansa, _ = binaries()
+        hansa, _ = self.binaries()
         if bootstrap and not self.join_url:
             self.report(f'bootstrapping a cluster in {self.directory}')
             self.init_cluster()
@@ -405,11 +438,70 @@ class Cluster:
 
     def start(self, name, wait=True):
         node = self.node(name)
-        node.start(binaries()[0], self.join_url)
+        node.start(self.binaries()[0], self.join_url)
         if wait and not wait_until(node.is_ready, START_SECONDS):
             raise ClusterError(f'node {node.number} was not ready within {START_SECONDS} s:\n{node.log_tail()}')
         self.save()
         return node
+
+
+class BucketCluster(Cluster):
+    """Stateless nodes on a bucket. `servers` is {name: ports} of the store servers that run with the cluster."""
+    node_class = BucketNode
+
+    def __init__(self, directory, report=lambda text: None, servers=None):
+        super().__init__(directory, report)
+        self.servers = [store_servers.KINDS[name](self.directory / name, ports) for name, ports in (servers or {}).items()]
+
+    @classmethod
+    def create(cls, directory, count, dynamodb, report):
+        kinds = [store_servers.S3] + [store_servers.DynamoDb] * dynamodb
+        for kind in kinds:
+            kind.require()
+        cluster = cls(directory, report, {kind.name: free_ports(kind.port_count) for kind in kinds})
+        storage = {'storageDriver': store_servers.s3_driver(cluster.servers[0].url, '/registry')}
+        if dynamodb:
+            storage['cacheDriver'] = store_servers.dynamodb_driver(cluster.servers[1].url)
+        cluster.prepare(count, {'storage': storage})
+        return cluster
+
+    def binaries(self):
+        return hansa_binary(), ''
+
+    def as_state(self):
+        return super().as_state() | {'servers': {server.name: server.ports for server in self.servers}}
+
+    def server_pid(self, server):
+        return next((pid for pid, words in running_processes() if server.is_own_command(words)), None)
+
+    def up(self, bootstrap=False):
+        self.save()
+        stopped = [server for server in self.servers if not self.server_pid(server)]
+        for server in stopped:
+            self.report(f'starting {server.program.name} at {server.url}')
+            server.start(detached=True)
+        for server in stopped:
+            server.wait_ready()
+        super().up(bootstrap=False)
+
+    def sees_all(self, node):
+        """A killed node stays a member until its lease expires, so its successor may share its URL."""
+        seen = {urllib.parse.urlsplit(m['url']).port for m in node.members() if m.get('alive')}
+        return seen >= {other.ports['http'] for other in self.nodes}
+
+    def has_voters(self):
+        return True
+
+    def down(self):
+        """Stops the nodes, then the servers. SeaweedFS is killed, because it needs half a minute for SIGTERM."""
+        try:
+            super().down()
+        finally:
+            for server in self.servers:
+                if pid := self.server_pid(server):
+                    send(pid, signal.SIGKILL)
+                    wait_until(lambda: not command_line(pid), STOP_SECONDS)
+                server.remove_sockets()
 
 
 def send(pid, number):
@@ -441,7 +533,9 @@ def explain(cluster):
 
 
 def up_command(options):
-    binaries()
+    if options.metadata and not options.store:
+        raise ClusterError('--metadata needs --store s3')
+    hansa_binary()
     if (options.dir / 'cluster.json').exists():
         cluster = Cluster.load(options.dir, report)
         running = cluster.processes()
@@ -452,13 +546,19 @@ def up_command(options):
         if options.nodes not in (None, len(cluster.nodes)):
             raise ClusterError(f'{cluster.directory} has a stopped cluster of {len(cluster.nodes)} nodes, not {options.nodes}; '
                           f'remove it with ./dev cluster down --wipe --dir {cluster.directory}')
+        wanted = [options.store] + ['dynamodb'] * (options.metadata == 'dynamodb')
+        if options.store and wanted != [server.name for server in cluster.servers]:
+            raise ClusterError(f'{cluster.directory} has a stopped cluster with another store; '
+                               f'remove it with ./dev cluster down --wipe --dir {cluster.directory}')
         report(f'restarting the cluster in {cluster.directory} with its existing data')
+    elif options.store:
+        cluster = BucketCluster.create(options.dir, options.nodes or 3, options.metadata == 'dynamodb', report)
     else:
         cluster = Cluster(options.dir, report)
         cluster.prepare(options.nodes or 3)
     try:
         cluster.up()
-    except (ClusterError, KeyboardInterrupt, subprocess.TimeoutExpired):
+    except (ClusterError, store_servers.ServerError, KeyboardInterrupt, subprocess.TimeoutExpired):
         try:
             cluster.down()
         except ClusterError as error:
@@ -486,6 +586,8 @@ def status_command(options):
         alive = sum(1 for m in node.members() if m.get('alive'))
         seen = f', sees {alive} live members' if ready == 'ready' else ''
         print(f'{node.number:2} {node.id:24} {node.url:26} {node.pid or "-":>9} {node.etcd_pid or "-":>9}  {ready}{seen}')
+    for server in cluster.servers:
+        print(f'{"":2} {server.program.name:24} {server.url:26} {"":19}  {"running" if cluster.server_pid(server) else "stopped"}')
 
 
 def kill_command(options):
@@ -505,7 +607,7 @@ def main():
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     commands = parser.add_subparsers(dest='command', required=True)
     for name, function, text in [('up', up_command, 'start N nodes and wait until they are ready'),
-                                 ('down', down_command, 'stop all nodes and their etcds'),
+                                 ('down', down_command, 'stop all nodes and their etcds or store servers'),
                                  ('status', status_command, 'show the state of each node'),
                                  ('kill', kill_command, 'kill a node with SIGKILL'),
                                  ('start', start_command, 'start a stopped node')]:
@@ -517,13 +619,16 @@ def main():
         if name in ('kill', 'start'):
             command.add_argument('id', help='node id or number')
     commands.choices['up'].add_argument('--nodes', type=int, help='number of nodes (default: 3)')
+    commands.choices['up'].add_argument('--store', choices=['s3'], help='keep the content in a bucket (default: on the nodes)')
+    commands.choices['up'].add_argument('--metadata', choices=['bucket', 'dynamodb'],
+                                        help='where the commit log of --store is (default: bucket)')
     commands.choices['down'].add_argument('--wipe', action='store_true', help='also remove the cluster directory')
     commands.choices['kill'].add_argument('--etcd', action='store_true', help="also kill the node's etcd")
     options = parser.parse_args()
     options.dir = options.dir.absolute()
     try:
         options.run(options)
-    except ClusterError as problem:
+    except (ClusterError, store_servers.ServerError) as problem:
         print(f'dev: {problem}', file=sys.stderr)
         sys.exit(1)
 
