@@ -9,14 +9,16 @@
 //   ReferenceLoader    reads the references of large manifests into the local view
 //
 // Every node of a cluster runs these jobs. One node at a time advances the GC clock, and one node at a time removes
-// records. Each node expires its own uploads, loads references into its own view and removes its own blob files. See
-// docs/design/garbage-collection.md.
+// records. Each node expires its own uploads, loads references into its own view and removes its own blob files. On a
+// bucket, one node at a time removes objects and scrubs. See docs/design/garbage-collection.md.
 //
 // Thread safety: run() and the loops that it starts use one executor. The objects in Ports must outlive this object.
 // Close the scope that was passed to run() before destroying it.
 #pragma once
 
 #include <functional>
+#include <memory>
+#include <variant>
 
 #include "base/log.h"
 #include "blob/store.h"
@@ -33,22 +35,32 @@
 #include "maintenance/options.h"
 #include "maintenance/retention/retention_enforcer.h"
 #include "maintenance/scrub/scrubber.h"
+#include "maintenance/storage/bucket_ports.h"
 
 namespace hansa::maintenance {
+
+// The blob store of a node that has its own disk.
+struct DiskPorts {
+  blob::BlobStore& blobs;
+  blob::BlobMaintenance& maintenance;
+};
+
+// Opens the body of a manifest, fetching it from a peer if necessary.
+using OpenBody = std::function<io::Task<Result<std::shared_ptr<blob::BlobReader>>>(oci::Digest)>;
 
 // The dependencies of all jobs. Each job receives only those that it uses.
 struct Ports {
   meta::MetadataStore& store;
   catalog::Catalog& catalog;
-  blob::BlobStore& blobs;
-  blob::BlobMaintenance& maintenance;
+  std::variant<DiskPorts, BucketPorts> storage;
   catalog::RecentPulls& recent_pulls;
   io::Clock& clock;
   Logger& log;
   GcClock::ExpireUploads expire_uploads;
-  GarbageCollector::MaySweep may_sweep = nullptr;  // Null means that sweeping is always allowed.
-  ReferenceLoader::OpenBody open_body = nullptr;   // Set in a cluster. Null means that bodies are read from `blobs`.
-  Scrubber::ReportAbsent absent = nullptr;  // Set in a cluster. Null means that the scrub reports the blob missing.
+  MaySweep may_sweep = nullptr;  // Null means that sweeping is always allowed.
+  // The remaining fields are set only in a cluster on disks.
+  OpenBody open_body = nullptr;             // Null means that bodies are read from `storage`.
+  Scrubber::ReportAbsent absent = nullptr;  // Null means that the scrub reports the blob missing.
 };
 
 class Maintenance {
@@ -66,7 +78,12 @@ class Maintenance {
   Scrubber& scrubber() { return scrubber_; }
 
  private:
+  ReferenceLoader::ReadBody make_body_reader(const Ports& ports) const;
+  std::unique_ptr<BlobSweeper> make_sweeper(const Ports& ports);
+  std::unique_ptr<BlobChecker> make_checker(const Ports& ports) const;
+
   const Options options_;
+  const std::variant<DiskPorts, BucketPorts> storage_;
   const bool clustered_;
   GcClock gc_clock_;
   CollectionLock collection_lock_;
@@ -74,6 +91,8 @@ class Maintenance {
   PullRenewer renewer_;
   RecordRemover remover_;
   RetentionEnforcer retention_;
+  const std::unique_ptr<BlobSweeper> sweeper_;
+  const std::unique_ptr<BlobChecker> checker_;
   GarbageCollector collector_;
   GcRestore gc_restore_;
   Scrubber scrubber_;

@@ -8,15 +8,14 @@ namespace {
 
 using namespace registry::testing;
 
-const Options options{.grace = std::chrono::seconds(80), .interval = std::chrono::hours(1000)};  // a tick is 10 s
+const Options options{{.grace = std::chrono::seconds(80), .interval = std::chrono::hours(1000)}};  // a tick is 10 s
 
 struct MaintainedNode {
   MaintainedNode(TestCluster& fixture, const std::string& id, Options with = options)
       : member(fixture[id]), scope(member.executor) {
     Ports ports{.store = member.store,
                 .catalog = *member.catalog,
-                .blobs = *member.blobs,
-                .maintenance = *member.blobs,
+                .storage = DiskPorts{*member.blobs, *member.blobs},
                 .recent_pulls = recent_pulls,
                 .clock = member.clock,
                 .log = member.log,

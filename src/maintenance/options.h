@@ -3,7 +3,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "base/bytes.h"
 #include "io/clock.h"
@@ -15,22 +18,37 @@ namespace hansa::maintenance {
 // Shorter grace periods are raised to this value.
 inline constexpr io::Duration smallest_grace = std::chrono::seconds(4);
 
-struct Options {
+// The settings that each store has for itself.
+struct StoreOptions {
   bool collect = true;                            // Whether garbage collection runs periodically (storage.gc).
   io::Duration grace = std::chrono::hours(1);     // How long unreferenced content is kept (storage.gcDelay).
   io::Duration interval = std::chrono::hours(1);  // Time between collection cycles (storage.gcInterval).
   io::Duration untagged_grace{};                  // For untagged manifests (storage.retention.delay); 0 means `grace`.
   Retention retention = {};                       // With `dry_run`, periodic cycles only log what they would remove.
-  io::Duration scrub_interval{};                  // Time between scrubs; 0 disables the periodic scrub.
-  std::uint64_t scrub_bytes_per_second = 50 * MiB;  // Rate limit of the periodic scrub.
-  // How much of the current GC tick had elapsed when the previous process shut down cleanly. Zero in a cluster, where
-  // other nodes may have advanced the GC clock since then.
-  io::Duration measured{};
   // When periodic cycles may start (storage.gcTimeWindow). A cycle that has started runs to its end.
   std::optional<TimeWindow> window = std::nullopt;
 };
 
-// Returns the length of a GC tick: one eighth of the shorter grace period, and at most one hour.
+// The base class has the settings of the default store.
+struct Options : StoreOptions {
+  std::map<std::string, StoreOptions> sub_paths = {};  // The other stores of a node on a bucket, by route.
+  io::Duration scrub_interval{};                       // Time between scrubs; 0 disables the periodic scrub.
+  std::uint64_t scrub_bytes_per_second = 50 * MiB;     // Rate limit of the periodic scrub.
+  // How much of the current GC tick had elapsed when the previous process shut down cleanly. Zero in a cluster, where
+  // other nodes may have advanced the GC clock since then.
+  io::Duration measured{};
+  // An object or multipart upload that no record names is deleted when its upload began this long ago on the GC clock.
+  io::Duration upload_lifetime = std::chrono::hours(24);
+  io::Duration orphan_scan_interval = std::chrono::hours(24);  // The time between two lists of a bucket for those.
+
+  // Return the settings of a store, and of the store of a repository.
+  const StoreOptions& of_store(const std::string& store) const;
+  const StoreOptions& of(const oci::RepositoryName& name) const;
+  // Returns the names of the stores that are collected periodically.
+  std::vector<std::string> collected_stores() const;
+};
+
+// Returns the length of a GC tick: one eighth of the shortest grace period, and at most one hour.
 io::Duration tick_length(const Options& options);
 
 // Returns the delay from startup to the first run of a job that repeats every `interval`. The delay is short enough

@@ -242,8 +242,7 @@ void RealNode::start_maintenance() {
   maintenance::Ports ports{
       .store = store(),
       .catalog = *catalog_,
-      .blobs = *blobs_,
-      .maintenance = *blobs_,
+      .storage = maintenance::DiskPorts{*blobs_, *blobs_},
       .recent_pulls = recent_pulls_,
       .clock = ports_.clock,
       .log = ports_.log,

@@ -70,9 +70,13 @@ Result<void> require_undeleted(const Planning& planning, const oci::Digest& dige
   const BucketObject& object = *source.uploaded;
   const std::string trash_key = keys::trash(source.store, object.key);
   HANSA_TRY(const Revision trashed, planning.view.mod_of(trash_key));
+  if (object.adopted) {  // No adopted object is deleted while an adoption is still possible.
+    if (trashed != 0) draft.same(trash_key, trashed).remove(trash_key);
+    return {};
+  }
   if (trashed != 0) return upload_again(digest, "was garbage collected during the push");
   HANSA_TRY(const auto horizon, object_horizon(planning.view));
-  if (!object.adopted && object.tick < horizon.record.tick) return upload_again(digest, "took too long to upload");
+  if (object.tick < horizon.record.tick) return upload_again(digest, "took too long to upload");
   draft.same(trash_key, 0).same(std::string(keys::horizon), horizon.mod);
   return {};
 }

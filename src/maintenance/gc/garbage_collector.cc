@@ -1,16 +1,16 @@
 #include "maintenance/gc/garbage_collector.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
+#include "catalog/records/route.h"
 #include "io/wait.h"
-#include "maintenance/gc/for_each_repository.h"
 
 namespace hansa::maintenance {
 namespace {
 
 constexpr std::size_t scan_rows = 1000;  // Rows that one read transaction examines, so that it stays short (T7).
-constexpr std::size_t blob_page = 500;   // Files that are listed at a time.
 constexpr io::Duration busy_retry_delay = std::chrono::minutes(1);  // After a cycle that did not get the lock.
 // The wall clock may jump while a cycle waits for its time window, so it is read again after this time.
 constexpr io::Duration window_check_interval = std::chrono::minutes(1);
@@ -29,66 +29,109 @@ std::string describe_removal(const catalog::SweepItem& item, const oci::Reposito
 GarbageCollector::GarbageCollector(Dependencies deps, const Options& options)
     : deps_(std::move(deps)), options_(options), dry_run_leader_(deps_.store, deps_.catalog, "dry-run") {}
 
-io::Task<void> GarbageCollector::run() {
-  io::Duration wait = first_wait(options_, options_.interval);
+io::Task<void> GarbageCollector::run(std::string store) {
+  const StoreOptions& settings = options_.of_store(store);
+  io::Duration wait = first_wait(options_, settings.interval);
   while (true) {
-    auto slept = co_await io::sleep_for(std::exchange(wait, options_.interval));
-    if (slept && options_.window) slept = co_await wait_for_window();
+    auto slept = co_await io::sleep_for(std::exchange(wait, settings.interval));
+    if (slept && settings.window) slept = co_await wait_for_window(settings);
     if (!slept) co_return;
-    auto done = options_.retention.dry_run ? co_await log_dry_run() : co_await collect();
+    auto done = co_await run_periodic_cycle(store);
     if (done) continue;
     if (done.error().code == ErrorCode::cancelled) co_return;
     // Retry soon, so that a daily backup which coincides with the daily cycle does not prevent collection forever.
-    if (done.error().code == ErrorCode::conflict) wait = std::min(options_.interval, busy_retry_delay);
+    if (done.error().code == ErrorCode::conflict) wait = std::min(settings.interval, busy_retry_delay);
     deps_.log.warn("failed to finish a garbage collection cycle; the next cycle will continue the work",
                    {{"error", done.error().message}});
   }
 }
 
-io::Task<Result<void>> GarbageCollector::wait_for_window() {
+io::Task<Result<void>> GarbageCollector::wait_for_window(const StoreOptions& settings) {
   for (bool first = true;; first = false) {
-    const io::Duration rest = time_until_open(*options_.window, deps_.catalog.wall_time());
+    const io::Duration rest = time_until_open(*settings.window, deps_.catalog.wall_time());
     if (rest == io::Duration::zero()) co_return Result<void>{};
     if (first) {
       deps_.log.info("deferred garbage collection until its time window",
-                     {{"window_utc", to_string(*options_.window)}});
+                     {{"window_utc", to_string(*settings.window)}});
     }
-    const io::Duration pause = std::min({rest, options_.interval, window_check_interval});
+    const io::Duration pause = std::min({rest, settings.interval, window_check_interval});
     HANSA_CO_CHECK(co_await io::sleep_for(pause));
   }
 }
 
+io::Task<Result<void>> GarbageCollector::run_periodic_cycle(std::string store) {
+  const TryLock lock = deps_.lock.try_acquire();
+  std::unique_ptr<TryLock> awaited;
+  if (!lock.owns_lock()) {
+    if (options_.sub_paths.empty()) co_return CollectionLock::busy_error();
+    HANSA_CO_TRY(awaited, co_await deps_.lock.acquire());  // The cycles of several stores are often due together.
+  }
+  const Cycle cycle{.store = store, .manual = false};
+  if (!options_.of_store(store).retention.dry_run) co_return co_await collect_store(cycle);
+  // Only one node logs the dry run, because all nodes of a cluster would log the same lines.
+  HANSA_CO_TRY(const auto leader, co_await dry_run_leader_.hold());
+  if (!leader) co_return Result<void>{};
+  const PrintLine log = [this](const std::string& line) {
+    deps_.log.info("garbage collection dry run", {{"outcome", line}});
+  };
+  co_return co_await dry_run_store(cycle, log);
+}
+
+// Where there is only one store, a request to collect can only mean that store, even if its periodic cycles are off.
+std::vector<std::string> GarbageCollector::stores_for_manual_run() const {
+  return options_.sub_paths.empty() ? std::vector{std::string(catalog::default_store)} : options_.collected_stores();
+}
+
 io::Task<Result<void>> GarbageCollector::collect() {
-  if (options_.retention.dry_run) {
+  std::vector<std::string> stores = stores_for_manual_run();
+  if (stores.empty()) {
+    co_return make_error(ErrorCode::conflict, "gc is false in storage and in all of storage.subPaths; enable it first");
+  }
+  std::erase_if(stores, [this](const std::string& store) { return options_.of_store(store).retention.dry_run; });
+  if (stores.empty()) {
     co_return make_error(
         ErrorCode::conflict,
         "garbage collection is disabled while storage.retention.dryRun is true; request a dry run instead");
   }
   const TryLock lock = deps_.lock.try_acquire();
   if (!lock.owns_lock()) co_return CollectionLock::busy_error();
+  // A node on a bucket has no files of its own, so the request would have no effect unless this node is the leader.
+  if (deps_.sweeper.is_shared()) deps_.remover.begin_extra_run();
+  Result<void> result;
+  for (const std::string& store : stores) {
+    const Cycle cycle{.store = store, .manual = true};
+    if (result) result = co_await collect_store(cycle);
+  }
+  deps_.remover.end_extra_run();
+  co_return result;
+}
+
+io::Task<Result<void>> GarbageCollector::collect_store(Cycle cycle) {
+  HANSA_CO_CHECK(co_await deps_.sweeper.require_collectable());
   HANSA_CO_CHECK(co_await deps_.references.load_all());
   // Only the leader sweeps records, but every node sweeps its own blob files.
   const auto leader = co_await deps_.remover.hold_leadership();
   Result<void> records;
   if (!leader) records = leader.error();
   if (leader && *leader) {
-    records = co_await for_each_repository(
-        deps_.catalog, [this](oci::RepositoryName name) { return sweep_or_skip_repository(std::move(name)); });
+    records = co_await for_each_repository_of(
+        cycle.store, [this](oci::RepositoryName name) { return sweep_or_skip_repository(std::move(name)); });
   }
   // Periodic collection is off here, so this was a manual run. Let another node take over.
-  if (!options_.collect) deps_.remover.release_leadership();
+  if (options_.collected_stores().empty()) deps_.remover.release_leadership();
   // A full disk rejects commits. Sweep blob files anyway, because that frees space for the next commit.
   if (!records && records.error().code != ErrorCode::out_of_space) co_return records;
-  auto check = [this] { return !deps_.may_sweep || deps_.may_sweep(); };
-  const bool may_sweep = co_await io::blocking(io::Pool::maintenance, std::move(check));
-  if (!may_sweep) {
-    deps_.log.warn(
-        "skipped removing blob files because the metadata store has an alarm or the data directory was replaced while "
-        "in use");
-    co_return records;
-  }
-  HANSA_CO_CHECK(co_await sweep_blob_files());
+  if (deps_.sweeper.is_shared() && !(leader && *leader)) co_return records;
+  HANSA_CO_CHECK(co_await deps_.sweeper.sweep(std::move(cycle)));
   co_return records;
+}
+
+io::Task<Result<void>> GarbageCollector::for_each_repository_of(std::string store, RepositoryVisitor visit) {
+  RepositoryVisitor filter = [this, &store, &visit](oci::RepositoryName name) -> io::Task<Result<void>> {
+    if (catalog::store_of(name, options_.sub_paths) != store) co_return Result<void>{};
+    co_return co_await visit(std::move(name));
+  };
+  co_return co_await for_each_repository(deps_.catalog, std::move(filter));
 }
 
 // An error that is specific to one repository must not stop the collection of other repositories and of blob files.
@@ -160,70 +203,21 @@ io::Task<Result<void>> GarbageCollector::sweep_chunks(oci::RepositoryName name, 
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> GarbageCollector::sweep_blob_files() {
-  // Empty the trash first, so that this happens even if the sweep fails.
-  HANSA_CO_TRY(const auto removed, co_await deps_.blobs.empty_trash());
-  if (removed > 0) deps_.log.info("deleted previously swept blob files from the trash", {{"count", removed}});
-  std::optional<oci::Digest> after;
-  io::TaskContext& context = co_await io::current_context();
-  while (true) {
-    HANSA_CO_TRY(const auto page, co_await deps_.blobs.list(after, blob_page));
-    for (std::size_t at = 0; at < page.size(); at += blob_page) {
-      const auto begin = page.begin() + static_cast<std::ptrdiff_t>(at);
-      const auto count = static_cast<std::ptrdiff_t>(std::min(blob_page, page.size() - at));
-      HANSA_CO_CHECK(co_await sweep_page({begin, begin + count}));
-      if (context.cancelled()) co_return make_error(ErrorCode::cancelled, "garbage collection was cancelled");
-    }
-    if (page.size() < blob_page) break;
-    after = page.back().digest;
-  }
-  co_return Result<void>{};
-}
-
-io::Task<Result<void>> GarbageCollector::sweep_page(std::vector<blob::StoredBlob> page) {
-  // Each blob is checked twice: cheaply here, and again by the store while it holds the digest's lock.
-  auto query = [this, &page]() -> Result<std::vector<oci::Digest>> {
-    // Ask again after listing, because the files may belong to a disk that was mounted in the meantime.
-    if (deps_.may_sweep && !deps_.may_sweep()) return std::vector<oci::Digest>{};
-    return find_unreferenced(page);
-  };
-  HANSA_CO_TRY(const auto candidates, co_await io::blocking(io::Pool::metadata, std::move(query)));
-  if (candidates.empty()) co_return Result<void>{};
-  std::function<bool(const oci::Digest&)> still_unreferenced = [this](const oci::Digest& digest) {
-    auto view = deps_.catalog.snapshot();
-    if (!view) return false;
-    const auto referenced = view->is_referenced(digest);
-    return referenced && !*referenced;
-  };
-  HANSA_CO_TRY(const std::size_t swept, co_await deps_.blobs.sweep(candidates, std::move(still_unreferenced)));
-  swept_blobs_ += swept;
-  co_return Result<void>{};
-}
-
-// Returns the blobs of `page` that no record references.
-Result<std::vector<oci::Digest>> GarbageCollector::find_unreferenced(const std::vector<blob::StoredBlob>& page) {
-  HANSA_TRY(auto view, deps_.catalog.snapshot());
-  std::vector<oci::Digest> unreferenced;
-  for (const auto& entry : page) {
-    HANSA_TRY(const bool referenced, view.is_referenced(entry.digest));
-    if (!referenced) unreferenced.push_back(entry.digest);
-  }
-  return unreferenced;
-}
-
-// Only one node logs the dry run, because all nodes of a cluster would log the same lines.
-io::Task<Result<void>> GarbageCollector::log_dry_run() {
-  HANSA_CO_TRY(const auto leader, co_await dry_run_leader_.hold());
-  if (!leader) co_return Result<void>{};
-  co_return co_await dry_run(
-      [this](const std::string& line) { deps_.log.info("garbage collection dry run", {{"outcome", line}}); });
-}
-
 io::Task<Result<void>> GarbageCollector::dry_run(PrintLine print) {
   const TryLock lock = deps_.lock.try_acquire();
   if (!lock.owns_lock()) co_return CollectionLock::busy_error();
-  co_return co_await for_each_repository(
-      deps_.catalog, [this, &print](oci::RepositoryName name) { return dry_run_repository(std::move(name), print); });
+  for (const std::string& store : stores_for_manual_run()) {
+    const Cycle cycle{.store = store, .manual = true};
+    HANSA_CO_CHECK(co_await dry_run_store(cycle, print));
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> GarbageCollector::dry_run_store(Cycle cycle, const PrintLine& print) {
+  HANSA_CO_CHECK(co_await deps_.sweeper.require_collectable());
+  HANSA_CO_CHECK(co_await for_each_repository_of(
+      cycle.store, [this, &print](oci::RepositoryName name) { return dry_run_repository(std::move(name), print); }));
+  co_return co_await deps_.sweeper.dry_run(std::move(cycle), print);
 }
 
 io::Task<Result<void>> GarbageCollector::dry_run_repository(oci::RepositoryName name, const PrintLine& print) {

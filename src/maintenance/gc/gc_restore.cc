@@ -24,7 +24,7 @@ io::Task<Result<RestoreReport>> GcRestore::restore(std::optional<oci::Repository
     }));
   }
   // Restore the files after the records that reference them.
-  HANSA_CO_TRY(report.files, co_await deps_.blobs.restore_trash());
+  HANSA_CO_TRY(report.files, co_await deps_.sweeper.restore_trash());
   deps_.log.info("restored garbage-collected content", {{"manifests", report.manifests},
                                                         {"tags", report.tags},
                                                         {"files", report.files},

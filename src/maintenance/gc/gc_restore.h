@@ -6,13 +6,12 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 
 #include "base/log.h"
-#include "blob/store.h"
 #include "catalog/catalog.h"
+#include "maintenance/gc/blob_sweeper.h"
 #include "maintenance/gc/collection_lock.h"
 
 namespace hansa::maintenance {
@@ -27,12 +26,9 @@ struct RestoreReport {
 
 class GcRestore {
  public:
-  // Receives one line of text for the operator.
-  using PrintLine = std::function<void(const std::string&)>;
-
   struct Dependencies {
     catalog::Catalog& catalog;
-    blob::BlobMaintenance& blobs;
+    BlobSweeper& sweeper;
     CollectionLock& lock;
     Logger& log;
   };

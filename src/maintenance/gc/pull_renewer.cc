@@ -74,7 +74,7 @@ Result<std::vector<PullRenewer::Pull>> PullRenewer::find_due() {
 }
 
 Result<PullRenewer::Step> PullRenewer::next_step(catalog::Snapshot& view, const Pull& pull, Waiting& state) const {
-  const RetentionPolicy* policy = options_.retention.policy_of(pull.repository);
+  const RetentionPolicy* policy = options_.of(pull.repository).retention.policy_of(pull.repository);
   if (policy != nullptr && !policy->delete_untagged && !policy->delete_referrers) return Step::forget;
   // A manifest gets a full grace period when it loses its last tag, parent or subject.
   HANSA_TRY(const bool retained, view.is_manifest_retained(pull.repository, pull.digest));
@@ -85,7 +85,8 @@ Result<PullRenewer::Step> PullRenewer::next_step(catalog::Snapshot& view, const 
   state.mod = manifest->mod;
   HANSA_TRY(const std::uint64_t ticks, view.age(manifest->mod));
   HANSA_TRY(const std::int64_t age_ms, view.measured_age(manifest->mod));
-  const bool old = std::chrono::milliseconds(age_ms) >= options_.untagged_grace / renewals_per_grace;
+  const bool old =
+      std::chrono::milliseconds(age_ms) >= options_.of(pull.repository).untagged_grace / renewals_per_grace;
   return old && ticks >= catalog::renew_age ? Step::renew : Step::wait;
 }
 

@@ -1,6 +1,7 @@
 #include "maintenance/gc/reference_loader.h"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 
 #include "io/wait.h"
@@ -53,7 +54,7 @@ io::Task<Result<std::size_t>> ReferenceLoader::load_all() {
 }
 
 io::Task<Result<void>> ReferenceLoader::load_one(catalog::Snapshot::Unloaded entry) {
-  HANSA_CO_TRY(const auto body, co_await read_body(entry.digest));
+  HANSA_CO_TRY(const auto body, co_await deps_.read_body(entry.digest));
   auto read = [&entry, &body] { return oci::parse_manifest(entry.media_type, as_bytes(body)); };
   HANSA_CO_TRY(auto parsed, co_await io::blocking(io::Pool::maintenance, std::move(read)));
   auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
@@ -64,26 +65,6 @@ io::Task<Result<void>> ReferenceLoader::load_one(catalog::Snapshot::Unloaded ent
   auto loaded = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::heavy);
   if (!loaded && loaded.error().code != ErrorCode::not_found) co_return loaded.error();
   co_return Result<void>{};
-}
-
-io::Task<Result<std::string>> ReferenceLoader::read_body(oci::Digest digest) {
-  Result<std::shared_ptr<blob::BlobReader>> opened = make_error(ErrorCode::internal, "not opened");
-  if (deps_.open_body) {
-    opened = co_await deps_.open_body(digest);
-  } else {
-    opened = co_await deps_.blobs.open(digest);
-  }
-  HANSA_CO_TRY(const auto reader, std::move(opened));
-  std::string body(reader->size(), '\0');
-  const Bytes out(reinterpret_cast<std::byte*>(body.data()), body.size());
-  std::size_t at = 0;
-  while (at < out.size()) {
-    HANSA_CO_TRY(const auto got, co_await reader->read(at, out.subspan(at)));
-    if (got == 0)
-      co_return make_error(ErrorCode::corrupt, Subject::manifest, digest.text() + " is shorter than its recorded size");
-    at += got;
-  }
-  co_return body;
 }
 
 }  // namespace hansa::maintenance

@@ -8,25 +8,23 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <string>
+#include <utility>
 
 #include "base/log.h"
-#include "blob/store.h"
 #include "catalog/catalog.h"
 
 namespace hansa::maintenance {
 
 class ReferenceLoader {
  public:
-  // Opens the body of a manifest, fetching it from a peer if necessary.
-  using OpenBody = std::function<io::Task<Result<std::shared_ptr<blob::BlobReader>>>(oci::Digest)>;
+  // Returns the verified body of a manifest.
+  using ReadBody = std::function<io::Task<Result<std::string>>(oci::Digest)>;
 
   struct Dependencies {
     catalog::Catalog& catalog;
-    blob::BlobStore& blobs;
     Logger& log;
-    OpenBody open_body;  // If null, bodies are read from `blobs`.
+    ReadBody read_body;
   };
 
   explicit ReferenceLoader(Dependencies deps) : deps_(std::move(deps)) {}
@@ -40,7 +38,6 @@ class ReferenceLoader {
 
  private:
   io::Task<Result<void>> load_one(catalog::Snapshot::Unloaded entry);
-  io::Task<Result<std::string>> read_body(oci::Digest digest);
 
   Dependencies deps_;
 };

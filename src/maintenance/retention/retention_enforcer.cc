@@ -51,9 +51,9 @@ catalog::SweepRules RetentionEnforcer::rules_for(const oci::RepositoryName& name
                              .measured_ms = std::chrono::duration_cast<std::chrono::milliseconds>(grace).count()};
   };
   catalog::SweepRules rules;
-  rules.age = age(options_.grace);
-  rules.manifest_age = age(options_.untagged_grace);
-  if (const RetentionPolicy* policy = options_.retention.policy_of(name)) {
+  rules.age = age(options_.of(name).grace);
+  rules.manifest_age = age(options_.of(name).untagged_grace);
+  if (const RetentionPolicy* policy = options_.of(name).retention.policy_of(name)) {
     rules.manifests = policy->delete_untagged;
     rules.referrers = policy->delete_referrers ? catalog::SweepReferrers::all : catalog::SweepReferrers::none;
   }
@@ -62,7 +62,7 @@ catalog::SweepRules RetentionEnforcer::rules_for(const oci::RepositoryName& name
 
 io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryName name) {
   SweepPolicy out{.rules = rules_for(name), .kept = {}};
-  const RetentionPolicy* policy = options_.retention.policy_of(name);
+  const RetentionPolicy* policy = options_.of(name).retention.policy_of(name);
   if (policy == nullptr || !policy->keep_untagged || !policy->delete_untagged) co_return out;
   auto query = [this, &name, policy, &out]() -> Result<std::set<oci::Digest>> {
     HANSA_TRY(auto view, deps_.catalog.snapshot());
@@ -84,11 +84,11 @@ io::Task<Result<SweepPolicy>> RetentionEnforcer::sweep_policy(oci::RepositoryNam
 }
 
 io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oci::RepositoryName name) {
-  const RetentionPolicy* policy = options_.retention.policy_of(name);
+  const RetentionPolicy* policy = options_.of(name).retention.policy_of(name);
   if (policy == nullptr || (policy->keep_tags.empty() && !policy->delete_referrers)) {
     co_return std::vector<Expiring>();
   }
-  auto query = [this, &name, policy] { return expiring_tags(deps_.catalog, name, *policy, options_.grace); };
+  auto query = [this, &name, policy] { return expiring_tags(deps_.catalog, name, *policy, options_.of(name).grace); };
   auto expiring = co_await io::blocking(io::Pool::metadata, std::move(query));
   if (expiring || expiring.error().code != ErrorCode::too_many) co_return expiring;
   deps_.log.warn("failed to evaluate the retention policy; keeping all tags of the repository",

@@ -29,6 +29,11 @@ io::Task<void> Scrubber::run() {
   while (true) {
     auto slept = co_await io::sleep_for(std::exchange(wait, options_.scrub_interval));
     if (!slept) co_return;
+    const auto turn = co_await deps_.blobs.time_until_turn();
+    if (!turn || *turn > io::Duration::zero()) {
+      wait = turn.value_or(first_wait(options_, options_.scrub_interval));
+      continue;
+    }
     // Each pass starts at a different digest. Otherwise a node that always restarts before its scrub finishes would
     // never check the last blobs.
     const std::string tick = std::to_string(deps_.catalog.newest_tick());
@@ -47,6 +52,8 @@ io::Task<void> Scrubber::run() {
                                                    {"unreadable", report->unreadable.size()},
                                                    {"missing", report->missing},
                                                    {"listing_errors", report->unlisted}});
+    const auto ended = co_await deps_.blobs.end_turn();
+    if (!ended) deps_.log.warn("failed to record the periodic scrub", {{"error", ended.error().message}});
   }
 }
 
@@ -89,7 +96,7 @@ io::Task<Result<void>> Scrubber::scrub_range(Pass& pass, std::optional<oci::Dige
 }
 
 io::Task<Result<void>> Scrubber::scrub_blob(Pass& pass, blob::StoredBlob entry) {
-  auto checked = co_await deps_.blobs.scrub(entry.digest);
+  auto checked = co_await deps_.blobs.check(entry.digest);
   if (!checked && checked.error().code == ErrorCode::corrupt) {
     pass.report.corrupt.push_back(entry.digest);
   } else if (!checked && checked.error().code == ErrorCode::io) {
@@ -120,12 +127,12 @@ io::Task<Result<void>> Scrubber::find_missing(blob::ScrubReport& report) {
     };
     HANSA_CO_TRY(auto page, co_await io::blocking(io::Pool::metadata, std::move(list)));
     after = page.next;
-    const auto absent = co_await deps_.blobs.absent(std::move(page.digests));
+    HANSA_CO_TRY(const auto absent, co_await deps_.blobs.absent(std::move(page.digests)));
     if (absent.empty()) continue;
     // Check again, because a blob that was deleted in the meantime needs no file, and one that was pushed has one now.
     auto query = [this, &absent] { return filter_visible(absent); };
     HANSA_CO_TRY(auto visible, co_await io::blocking(io::Pool::metadata, std::move(query)));
-    const auto missing = co_await deps_.blobs.absent(std::move(visible));
+    HANSA_CO_TRY(const auto missing, co_await deps_.blobs.absent(std::move(visible)));
     for (const oci::Digest& digest : missing) {
       // This scrub has just quarantined the blob and reported it as corrupt.
       if (std::ranges::binary_search(report.corrupt, digest)) continue;

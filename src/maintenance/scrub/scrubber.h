@@ -1,5 +1,5 @@
-// Scrubber reads every blob file of this node and verifies it against its digest. The blob store quarantines the files
-// that do not match. The scrub then looks for blobs that the catalog needs but that have no file.
+// Scrubber reads every blob on this node's disk, or in the buckets, and verifies it against its digest. Blobs that do not
+// match are taken out of service. The scrub then looks for blobs that the catalog needs but that are not stored.
 //
 // Thread safety: all methods may be called from any executor. One scrub runs at a time.
 #pragma once
@@ -15,6 +15,7 @@
 #include "io/clock.h"
 #include "maintenance/gc/reference_loader.h"
 #include "maintenance/options.h"
+#include "maintenance/scrub/blob_checker.h"
 
 namespace hansa::maintenance {
 
@@ -26,7 +27,7 @@ class Scrubber {
 
   struct Dependencies {
     catalog::Catalog& catalog;
-    blob::BlobMaintenance& blobs;
+    BlobChecker& blobs;
     ReferenceLoader& references;
     io::Clock& clock;
     Logger& log;

@@ -1,0 +1,40 @@
+// The records of the adoption of zot's bucket (docs/design/bucket-gc.md). The rules in records.h apply.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "catalog/records/records.h"
+
+namespace hansa::catalog {
+
+enum class AdoptionState : std::uint8_t {
+  running,   // No node with this store becomes ready, and no node collects garbage.
+  complete,  // Hansa deletes none of zot's objects.
+  released,  // The operator has allowed Hansa to delete zot's objects. This state is final.
+};
+
+// The adoption of one store. Stored at adoption/<store>/.
+struct AdoptionRecord : RecordBase {
+  AdoptionState state = AdoptionState::running;
+};
+
+// A repository that has been adopted. Stored at adopted/<store>/<name>.
+struct AdoptedRecord : RecordBase {
+  std::string index_version;   // The bucket's version of the index.json that was read.
+  std::uint64_t problems = 0;  // The number of items that could not be adopted.
+};
+
+namespace keys {
+inline constexpr std::string_view adoptions = "adoption/";  // The prefix of all adoption records.
+std::string adoption(std::string_view store);
+std::string adopted(std::string_view store, const oci::RepositoryName& name);
+}  // namespace keys
+
+std::string encode(const AdoptionRecord& record);
+std::string encode(const AdoptedRecord& record);
+Result<AdoptionRecord> decode_adoption(std::string_view value);
+Result<AdoptedRecord> decode_adopted(std::string_view value);
+
+}  // namespace hansa::catalog
