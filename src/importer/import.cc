@@ -11,7 +11,8 @@
 #include <set>
 #include <sstream>
 
-#include "importer/importer.h"
+#include "importer/disk_layouts.h"
+#include "importer/layout/importer.h"
 #include "io/asio/event_loops.h"
 #include "io/asio/posix_disk.h"
 #include "io/asio/user_name.h"
@@ -216,7 +217,8 @@ Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& 
                                     Logger& log) {
   if (!options.in_place) HANSA_CHECK(require_readable_format(options.source));
   HANSA_CHECK(require_idle(options.source));
-  Importer importer(registry, log, options.copy, options.overwrite);
+  DiskLayouts access(registry, options.copy, options.overwrite);
+  Importer importer(access, log);
   std::vector<fs::path> found;
   find_layouts(options.source, options.source, max_layout_depth, found, importer.report());
   std::vector<OciLayout> layouts;

@@ -44,12 +44,12 @@ class GarbageCollector {
   // `options` must outlive this object.
   GarbageCollector(Dependencies deps, const Options& options);
 
-  // Runs a cycle of `store`, or a dry run if its retention is configured so, every StoreOptions::interval until the task
-  // is cancelled. A cycle that is due outside StoreOptions::window waits until the window opens.
+  // Runs a cycle of `store`, or a dry run if its retention is configured so, every StoreOptions::interval until the
+  // task is cancelled. A cycle that is due outside StoreOptions::window waits until the window opens.
   io::Task<void> run(std::string store);
 
-  // Runs one cycle: sweeps the records of each repository, and then the bytes. With subPaths, skips the stores that have
-  // collection off. Fails with ErrorCode::conflict if the CollectionLock is taken or dry runs are configured.
+  // Runs one cycle: sweeps the records of each repository, and then the bytes. With subPaths, skips the stores that
+  // have collection off. Fails with ErrorCode::conflict if the CollectionLock is taken or dry runs are configured.
   io::Task<Result<void>> collect();
 
   // Prints the tags and records that collect() would remove first, without changing anything. Fails with

@@ -1,5 +1,5 @@
-// Scrubber reads every blob on this node's disk, or in the buckets, and verifies it against its digest. Blobs that do not
-// match are taken out of service. The scrub then looks for blobs that the catalog needs but that are not stored.
+// Scrubber reads every blob on this node's disk, or in the buckets, and verifies it against its digest. Blobs that do
+// not match are taken out of service. The scrub then looks for blobs that the catalog needs but that are not stored.
 //
 // Thread safety: all methods may be called from any executor. One scrub runs at a time.
 #pragma once

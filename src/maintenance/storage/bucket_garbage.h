@@ -46,7 +46,8 @@ struct Orphans {
   std::vector<object_store::MultipartUpload> uploads;
   bool more = false;  // The scan ended at max_orphans_per_scan.
 };
-// Lists the store for orphans whose tick is below `horizon`. Ignores every key that is not of the form of an object key.
+// Lists the store for orphans whose tick is below `horizon`. Ignores every key that is not of the form of an object
+// key.
 io::Task<Result<Orphans>> find_orphans(catalog::Catalog& catalog, const BucketPorts& buckets, std::string store,
                                        catalog::TickNumber horizon);
 // Removes those from `keys` that a record of any store names.

@@ -1,6 +1,7 @@
-// The BlobSweeper of a bucket. It deletes the trash that is a grace period old, moves unreferenced objects to the trash,
-// and once per Options::orphan_scan_interval lists the bucket for objects and multipart uploads that no record names. A
-// cycle that finds no garbage commits nothing. docs/design/bucket-gc.md explains why no delete hits referenced content.
+// The BlobSweeper of a bucket. It deletes the trash that is a grace period old, moves unreferenced objects to the
+// trash, and once per Options::orphan_scan_interval lists the bucket for objects and multipart uploads that no record
+// names. A cycle that finds no garbage commits nothing. docs/design/bucket-gc.md explains why no delete hits referenced
+// content.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
-// Importer implements the functions of import.h. It imports one repository at a time, blobs before the manifests that
-// reference them, and child manifests before their index.
+// Importer imports OCI image layouts, wherever they are stored. It imports one repository at a time, blobs before the
+// manifests that reference them, and child manifests before their index.
 #pragma once
 
 #include <map>
@@ -8,34 +8,16 @@
 #include <string>
 #include <vector>
 
-#include "auth/access.h"
 #include "base/log.h"
-#include "importer/import.h"
-#include "importer/layout_index.h"
-#include "io/task.h"
-#include "oci/manifest.h"
-#include "oci/name.h"
-#include "registry/registry.h"
+#include "importer/layout/layout_access.h"
+#include "importer/layout/report.h"
 
 namespace hansa::importer {
 
-// An OCI image layout on disk and the repository into which it is imported.
-struct OciLayout {
-  std::string path;
-  oci::RepositoryName repository;
-  // True for the storage of a registry, which leaves untagged manifests to garbage collection. In an export, a manifest
-  // without a name is there because the user wants it.
-  bool from_registry = false;
-};
-
-// Returns the path of a blob in a layout.
-std::string layout_file(const std::string& layout, const oci::Digest& digest);
-
 class Importer {
  public:
-  // `registry` and `log` must outlive this object.
-  Importer(registry::Registry& registry, Logger& log, bool copy, bool overwrite)
-      : registry_(registry), log_(log), copy_(copy), overwrite_(overwrite), access_({}, auth::allow_everything()) {}
+  // `access` and `log` must outlive this object.
+  Importer(LayoutAccess& access, Logger& log) : access_(access), log_(log) {}
 
   io::Task<void> run(std::vector<OciLayout> layouts);
   ImportReport& report() { return report_; }
@@ -66,8 +48,7 @@ class Importer {
   io::Task<Result<void>> import_child(OciLayout layout, oci::Descriptor child, std::size_t depth);
   // Imports those children again that garbage collection has removed during a long import.
   io::Task<Result<void>> confirm_children(OciLayout layout, std::vector<oci::Descriptor> children, std::size_t depth);
-  io::Task<Result<void>> import_blob(OciLayout layout, oci::Digest digest);
-  io::Task<Result<void>> import_file(oci::RepositoryName repository, oci::Digest digest, std::string path);
+  io::Task<Result<void>> import_blobs(OciLayout layout, std::vector<oci::Descriptor> blobs);
   io::Task<Result<void>> put(oci::RepositoryName repository, oci::Digest digest, std::string media_type,
                              std::string body, std::vector<oci::Tag> tags);
   // Returns `tags` without those that already point to another image.
@@ -75,11 +56,8 @@ class Importer {
                                                     std::vector<oci::Tag> tags);
   void report_problem(const std::string& what, const Error& error);
 
-  registry::Registry& registry_;
+  LayoutAccess& access_;
   Logger& log_;
-  const bool copy_;
-  const bool overwrite_;
-  const auth::Access access_;
   ImportReport report_;
   LayoutProgress progress_;
 };

@@ -1,4 +1,4 @@
-#include "importer/layout_index.h"
+#include "importer/layout/layout_index.h"
 
 #include <nlohmann/json.hpp>
 
