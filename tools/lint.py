@@ -49,9 +49,9 @@ RETIRED_WORDS = {
     'stands? aside': 'begin shutdown',
 }
 RETIRED = [(re.compile(rf'\b(?:{words})\b'), instead) for words, instead in RETIRED_WORDS.items()]
-# Stored keys, SQL names and peer protocol fields keep their old names for compatibility.
+# Stored keys, SQL names and peer protocol fields keep their old names for compatibility. So does a library's name.
 STORED_NAMES = re.compile(r'\b(grave|seat)/|\bcatalog_\w*(holder|grave)\w*|\bgrave_mod\b|\b[fr]\.holder\b|\(holder\)|'
-                          r'\b(graves|holder) INTEGER|\bholder(, kind|=\?| FROM)|links, graves|graves=graves')
+                          r'\b(graves|holder) INTEGER|\bholder(, kind|=\?| FROM)|links, graves|graves=graves|CURLOPT_NOBODY')
 STORED_NAME_MARKER = 'stored name'  # A line that contains this text, in a comment, is exempt from the vocabulary.
 VOCABULARY_EXEMPT = ('tools/lint.py', 'tools/tools_test.py', 'docs/design/glossary.md', 'LICENSE',
                      'tests/zot-configs/')
