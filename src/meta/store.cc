@@ -6,6 +6,9 @@
 namespace hansa::meta {
 namespace {
 
+// The id does not count towards max_commit_bytes, but a commit must fit one item of a commit log together with it.
+constexpr std::size_t max_operation_bytes = 256;
+
 Error over_limit(std::string_view what, std::size_t actual, std::size_t limit) {
   return make_error(ErrorCode::invalid, "a commit has " + std::to_string(actual) + " " + std::string(what) +
                                             "; the limit is " + std::to_string(limit));
@@ -49,6 +52,9 @@ Result<void> check_limits(const Commit& commit) {
   for (const auto& compare : commit.compares) bytes += compare.key.size();
   if (bytes > max_commit_bytes) return over_limit("bytes", bytes, max_commit_bytes);
   HANSA_CHECK(check_keys(std::move(written)));
+  if (commit.operation.size() > max_operation_bytes) {
+    return over_limit("bytes in its operation id", commit.operation.size(), max_operation_bytes);
+  }
   if (is_valid_operation_id(commit.operation)) return {};
   return make_error(ErrorCode::invalid, "a commit needs an operation id without quotes and control characters");
 }

@@ -6,7 +6,6 @@
 #include <deque>
 #include <map>
 #include <optional>
-#include <thread>
 
 #include "base/mutex.h"
 #include "io/log_rate_limiter.h"
@@ -17,6 +16,7 @@
 #include "meta/etcd/store.h"
 #include "meta/feed.h"
 #include "meta/replica/barrier_queue.h"
+#include "meta/replica/feed_thread.h"
 #include "meta/sqlite/replica.h"
 
 namespace hansa::meta::etcd {
@@ -51,34 +51,6 @@ class ViewProgress {
   State state_ HANSA_GUARDED_BY(mutex_);
   std::multimap<std::uint64_t, Done> versions_ HANSA_GUARDED_BY(mutex_);
   std::multimap<std::uint64_t, Done> revisions_ HANSA_GUARDED_BY(mutex_);
-};
-
-// Runs writes to the view in order on a dedicated thread, so that other work cannot delay them (T10). If `own` is
-// false, it uses Pool::metadata instead.
-class FeedThread {
- public:
-  explicit FeedThread(bool own);
-  ~FeedThread();
-  template <class F>
-  auto run(F work) -> io::Task<std::invoke_result_t<F&>> {
-    using R = std::invoke_result_t<F&>;
-    if (!own_) co_return co_await io::blocking(io::Pool::metadata, std::move(work));
-    auto wait = io::wait_for<R>([&](io::Completion<R> done) -> io::Work {
-      post([&work, done] { done.complete(work()); });
-      return nullptr;
-    });
-    co_return co_await wait;
-  }
-
- private:
-  void post(io::Work work);
-  void serve();
-  const bool own_;
-  Mutex mutex_;
-  ConditionVariable wake_;
-  std::deque<io::Work> queue_ HANSA_GUARDED_BY(mutex_);
-  bool closing_ HANSA_GUARDED_BY(mutex_) = false;
-  std::thread thread_;
 };
 
 class EtcdStore final : public Store {

@@ -138,6 +138,8 @@ class Store : public ReplicatedStore {
 
   // Reads this node's last entry again, and stops the store if the log went back. Call it before deleting content.
   virtual io::Task<Result<void>> verify() = 0;
+  // Writes a checkpoint of all commits that were acknowledged before the call, and returns its name.
+  virtual io::Task<Result<std::string>> checkpoint() = 0;
   // Makes all nodes write `format`, after which versions that lack it cannot start. Fails with ErrorCode::unsupported
   // if this version lacks it, and with precondition if another running node does. A lower format has no effect.
   virtual io::Task<Result<void>> raise_format(std::uint32_t format) = 0;

@@ -25,21 +25,21 @@ struct StoreHealth {
   Revision target = 0;        // The newest known revision. The view has caught up when `applied` equals it.
   bool loading = false;       // The view is being reloaded.
   std::uint64_t loaded_keys = 0;
-  // The active alarm, or empty. "rewound" means that etcd was rolled back, "foreign" that another program writes under
-  // the prefix, and "corrupt" that etcd reports differences between its members' data.
+  // The active alarm, or empty. "rewound" means that the store was rolled back or restored. Only on etcd, "foreign" means
+  // that another program writes under the prefix, and "corrupt" that the data of its members differs.
   std::string alarm;
-  std::string version;          // The etcd version of the current endpoint.
-  bool barrier_by_log = false;  // Barriers go through the Raft log because reads can be stale.
+  std::string version;          // The version of the current etcd endpoint, or the format of the commit log.
+  bool barrier_by_log = false;  // Barriers go through etcd's Raft log because reads can be stale.
   bool out_of_space = false;
   std::uint64_t barriers = 0;       // Calls of barrier().
-  std::uint64_t barrier_reads = 0;  // Reads of `head` made for those calls.
+  std::uint64_t barrier_reads = 0;  // Rounds of reads made for those calls.
   std::uint64_t commits = 0;
   // Commits with an unknown outcome.
   std::uint64_t unknown = 0;
-  // Reloads after a lost event or a call of resync().
+  // Reloads after missed changes or a call of resync().
   std::uint64_t resyncs = 0;
   std::uint64_t copied_views = 0;  // Loads from a peer's view.
-  // The size of etcd's database in bytes.
+  // The size of the service's database in bytes, or 0 if it reports none.
   std::uint64_t db_size = 0;
 };
 

@@ -37,6 +37,7 @@ class RealReplica final : public Replica {
   Result<std::unique_ptr<ReadTransaction>> read() override { return file_.read(); }
 
   Result<void> apply(std::span<const ChangeSet> changes) override;
+  Result<void> update(const std::function<Result<ReplicaUpdate>(const VersionLookup&)>& decide) override;
   Result<void> begin_load() override;
   Result<void> load(std::span<const KeyValue> page) override;
   Result<ChangeSet> finish_load(Revision revision, std::string origin) override;
@@ -194,6 +195,25 @@ Result<void> RealReplica::apply(std::span<const ChangeSet> changes) {
       last = set.revision;
     }
     return set_meta(*connection_, "revision", static_cast<std::int64_t>(last));
+  });
+}
+
+Result<void> RealReplica::update(const std::function<Result<ReplicaUpdate>(const VersionLookup&)>& decide) {
+  HANSA_CHECK(ensure_connected());
+  if (!file_.complete()) return make_error(ErrorCode::unavailable, "the view was reset and has not been reloaded yet");
+  const VersionLookup lookup = [this](const std::string& key) -> Result<KeyValue> {
+    HANSA_TRY(auto read, connection_->prepare("SELECT c,m,n FROM kv WHERE k=?1"));
+    HANSA_TRY(const bool row, read.bind(1, std::string_view(key)).step());
+    if (!row) return KeyValue{.key = key, .value = {}};
+    return KeyValue{key, std::string(), static_cast<Revision>(read.column_int(0)),
+                    static_cast<Revision>(read.column_int(1)), static_cast<std::uint64_t>(read.column_int(2))};
+  };
+  return transaction([&]() -> Result<void> {
+    HANSA_TRY(const ReplicaUpdate next, decide(lookup));
+    for (const ChangeSet& set : next.changes) HANSA_CHECK(write(set));
+    HANSA_CHECK(write_origin(next.origin));
+    if (next.changes.empty()) return {};
+    return set_meta(*connection_, "revision", static_cast<std::int64_t>(next.changes.back().revision));
   });
 }
 

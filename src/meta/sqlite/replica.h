@@ -7,6 +7,7 @@
 // thread.
 #pragma once
 
+#include <functional>
 #include <limits>
 #include <memory>
 #include <span>
@@ -23,7 +24,17 @@ struct ReplicaPosition {
   Revision revision = 0;           // All changes up to this revision have been applied.
   std::uint64_t head_version = 0;  // The version of the key `head`.
   std::string head_operation;
-  std::string origin;  // Identifies the remote store (its etcd cluster id). Empty for a new or partly loaded file.
+  // Opaque bytes that identify the remote store: etcd's cluster id, or the state of a commit log's state machine. Empty
+  // for a new or partly loaded file.
+  std::string origin;
+};
+
+// Returns the revisions and the version of a key without its value. They are 0 if the key is absent.
+using VersionLookup = std::function<Result<KeyValue>(const std::string& key)>;
+
+struct ReplicaUpdate {
+  std::span<const ChangeSet> changes;  // In order, and after the current position.
+  std::string origin;
 };
 
 // Selects at most `limit` records with keys in (after, to]. An empty `to` means no upper bound. Leased keys do not
@@ -65,6 +76,8 @@ class Replica {
   // Applies change sets in order, in one transaction. Skips those at or before the current position. position() changes
   // after the COMMIT. A change set without `head` (a lease expiry) advances the revision but not the head version.
   virtual Result<void> apply(std::span<const ChangeSet> changes) = 0;
+  // Calls `decide` and stores its changes and its origin, all in one transaction.
+  virtual Result<void> update(const std::function<Result<ReplicaUpdate>(const VersionLookup&)>& decide) = 0;
 
   // To reload the replica, call begin_load(), then load() with pages of records in key order, then finish_load().
   // Records that appear in no page are removed, and projections get a history_lost() call. Any other write abandons the

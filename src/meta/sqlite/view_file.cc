@@ -86,7 +86,7 @@ Result<void> ViewFile::quarantine() {
   complete_ = false;
   damaged_ = true;  // Remember corruption that only the old VFS saw, so that the next call retries if the rename fails.
   const std::string quarantine_path = options_.path + ".damaged";
-  log_.error("this node's view of the metadata is corrupt; quarantining it and reloading it from etcd",
+  log_.error("this node's view of the metadata is corrupt; quarantining it and reloading it",
              {{"path", options_.path}, {"quarantine_path", quarantine_path}});
   opened_ = std::make_shared<Opened>(disk_, clock_, options_);  // Closes the idle readers of the old file first.
   auto renamed = disk_.rename(options_.path, quarantine_path);

@@ -1,0 +1,96 @@
+#include "meta/log/log_client.h"
+
+#include <utility>
+
+#include "base/mutant.h"
+#include "meta/log/frame.h"
+#include "meta/log/tasks.h"
+
+namespace hansa::meta::log {
+
+Error LogClient::about(ItemName name, Error error) const {
+  return std::move(error).with_context("item " + to_string(name) + " of " + log_.location());
+}
+
+io::Task<Result<std::optional<std::string>>> LogClient::get(ItemName name) {
+  health_.update([](StoreHealth&, LogStatus& status) { ++status.reads; });
+  auto item = co_await io::with_deadline(options_.timings.read_timeout, log_.get(name));
+  if (!item && item.error().code == ErrorCode::timeout) co_return about(name, std::move(item).error());
+  co_return item;
+}
+
+io::Task<Result<void>> LogClient::create(ItemName name, io::SharedBytes value) {
+  health_.update([](StoreHealth&, LogStatus& status) { ++status.creates; });
+  auto created = co_await io::with_deadline(options_.timings.write_timeout, log_.create(name, std::move(value)));
+  if (!created && created.error().code == ErrorCode::timeout) co_return about(name, std::move(created).error());
+  co_return created;
+}
+
+io::Task<Result<void>> LogClient::remove(ItemName name) {
+  health_.update([](StoreHealth&, LogStatus& status) { ++status.removes; });
+  co_return co_await io::with_deadline(options_.timings.write_timeout, log_.remove(name));
+}
+
+io::Task<Result<bool>> LogClient::create_and_confirm(ItemName name, io::SharedBytes value) {
+  Backoff backoff(options_.timings.retry_interval);
+  for (int attempt = 1;; ++attempt) {
+    auto created = co_await create(name, value);
+    if (created) co_return true;
+    if (is_permanent(created.error())) co_return std::move(created).error();
+    HANSA_CO_TRY(const auto stored, co_await get(name));
+    if (stored) co_return *stored == *value;
+    if (attempt == max_create_attempts) co_return std::move(created).error();
+    HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
+  }
+}
+
+Result<Entry> LogClient::parse_entry(std::uint64_t number, std::string bytes) const {
+  auto entry = decode_entry(io::share_bytes(std::move(bytes)), options_.cluster_id);
+  if (entry && entry->position.entry == number) return entry;
+  return about({Series::entry, number}, entry ? malformed_error() : std::move(entry).error());
+}
+
+Result<TrimPoint> LogClient::parse_trim_point(std::uint64_t number, const std::string& bytes) const {
+  auto point = decode_trim_point(bytes, options_.cluster_id);
+  if (point && point->number == number) return point;
+  return about({Series::trim, number}, point ? malformed_error() : std::move(point).error());
+}
+
+// Doubles the step until an item is absent, and then bisects. Trim points are created in order and never deleted.
+io::Task<Result<LogClient::LastTrimPoint>> LogClient::find_last_trim_point(std::uint64_t known) {
+  LastTrimPoint last{.number = known, .bytes = {}};
+  std::uint64_t absent = 0;
+  for (std::uint64_t step = 1; absent != last.number + 1; step *= 2) {
+    const std::uint64_t number = absent == 0 ? last.number + step : last.number + (absent - last.number) / 2;
+    HANSA_CO_TRY(auto item, co_await get({Series::trim, number}));
+    if (item) {
+      last = {.number = number, .bytes = *std::move(item)};
+    } else {
+      absent = number;
+    }
+  }
+  co_return last;
+}
+
+io::Task<Result<void>> LogClient::refresh_trim_point() {
+  HANSA_CO_TRY(auto last, co_await find_last_trim_point(trim_point_.number));
+  if (last.number <= trim_point_.number) co_return Result<void>{};
+  HANSA_CO_TRY(TrimPoint point, parse_trim_point(last.number, last.bytes));
+  if (point.through < trim_point_.through) {
+    co_return health_.stop_went_back("trim point " + std::to_string(point.number) + " is below an earlier one");
+  }
+  trim_point_ = std::move(point);
+  trim_point_bytes_ = std::move(last.bytes);
+  health_.update([this](StoreHealth&, LogStatus& status) {
+    status.checkpoint = trim_point_.checkpoint.name;
+    status.checkpoint_entry = trim_point_.checkpoint.entry;
+  });
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> LogClient::check_trim_point() {
+  if (mutant(Mutant::trim_point_not_checked)) co_return Result<void>{};
+  co_return co_await refresh_trim_point();
+}
+
+}  // namespace hansa::meta::log

@@ -1,0 +1,62 @@
+// LogClient makes the requests to the CommitLog, with time limits, and tracks the newest trim point. Private to this
+// module.
+//
+// Thread safety: use it on one executor. Calls may overlap.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "meta/log/entry.h"
+#include "meta/log/health.h"
+#include "meta/log/store.h"
+
+namespace hansa::meta::log {
+
+inline constexpr std::size_t max_parallel_requests = 16;
+// How often a create is sent while its slot stays empty.
+inline constexpr int max_create_attempts = 4;
+
+class LogClient {
+ public:
+  LogClient(CommitLog& log, const StoreOptions& options, Health& health)
+      : log_(log), options_(options), health_(health) {}
+
+  io::Task<Result<std::optional<std::string>>> get(ItemName name);
+  io::Task<Result<void>> create(ItemName name, io::SharedBytes value);  // See CommitLog::create().
+  io::Task<Result<void>> remove(ItemName name);
+  // Creates the item, and returns whether it has this value or another one.
+  io::Task<Result<bool>> create_and_confirm(ItemName name, io::SharedBytes value);
+
+  // Decode an item that was read under the given number. Errors name the item.
+  Result<Entry> parse_entry(std::uint64_t number, std::string bytes) const;
+  Result<TrimPoint> parse_trim_point(std::uint64_t number, const std::string& bytes) const;
+
+  struct LastTrimPoint {
+    std::uint64_t number = 0;
+    std::string bytes;  // Empty if there is none after the given number.
+  };
+  // Finds the last of the consecutive trim points after `known`. It takes one read if there is none, and a logarithmic
+  // number of reads otherwise.
+  io::Task<Result<LastTrimPoint>> find_last_trim_point(std::uint64_t known);
+
+  // Updates trim_point(). Afterwards, a slot above trim_point().through had not been deleted when this call began.
+  io::Task<Result<void>> refresh_trim_point();
+  // The same, as the check that must follow every read or create of an entry before its result is used.
+  io::Task<Result<void>> check_trim_point();
+  const TrimPoint& trim_point() const { return trim_point_; }
+  const std::string& trim_point_bytes() const { return trim_point_bytes_; }
+
+ private:
+  Error about(ItemName name, Error error) const;
+
+  CommitLog& log_;
+  const StoreOptions& options_;
+  Health& health_;
+  TrimPoint trim_point_;
+  std::string trim_point_bytes_;
+};
+
+}  // namespace hansa::meta::log

@@ -1,0 +1,61 @@
+// PeerExchange hands batches to the preferred writer and distributes new entries. It only saves requests and time. A
+// peer that fails or answers wrongly leads to reads of the log. Private to this module.
+//
+// The body of append_verb is the sender's last entry number and a batch. Its response, and the body of entries_verb,
+// is a list of consecutive entries that have passed the check of the trim point.
+//
+// Thread safety: set_peers() is thread-safe. Call the other methods on the store's executor.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "meta/log/writer.h"
+
+namespace hansa::meta::log {
+
+class PeerExchange {
+ public:
+  PeerExchange(const StorePorts& ports, const StoreOptions& options, io::TaskScope& scope, View& view, Reader& reader,
+               Writer& writer)
+      : ports_(ports), options_(options), scope_(scope), view_(view), reader_(reader), writer_(writer) {}
+
+  void set_peers(Peers peers);
+
+  // Returns the peers that should get a batch, in order, before this node writes it itself.
+  std::vector<io::NodeId> preferred_writers();
+  // Asks a peer to append the batch and applies the entries that it returns. After an error the batch may still be
+  // applied, and the peer is not preferred for a while.
+  io::Task<Result<void>> forward(io::NodeId peer, io::SharedBytes batch, io::Duration timeout);
+  // Sends the entries after `entry` to all peers in the background.
+  void announce(std::uint64_t entry);
+
+  // Serves a request and returns the body of the response.
+  io::Task<Result<std::string>> serve(std::string verb, std::string body);
+
+ private:
+  std::shared_ptr<const Peers> peers();
+  io::Task<Result<std::string>> call(io::NodeId peer, std::string_view verb, std::string body);
+  io::Task<void> send_entries(io::NodeId peer);
+  std::string encode_entries_after(std::uint64_t entry) const;
+  io::Task<Result<void>> receive_entries(std::string body);
+
+  const StorePorts& ports_;
+  const StoreOptions& options_;
+  io::TaskScope& scope_;
+  View& view_;
+  Reader& reader_;
+  Writer& writer_;
+  Mutex mutex_;
+  std::shared_ptr<const Peers> peers_ HANSA_GUARDED_BY(mutex_);
+  std::map<io::NodeId, io::MonotonicTime> avoided_until_;
+  // The peers for which send_entries() runs, each with the entry after which it has not sent yet, if any.
+  std::map<io::NodeId, std::optional<std::uint64_t>> sending_;
+};
+
+}  // namespace hansa::meta::log
