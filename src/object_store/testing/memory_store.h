@@ -21,6 +21,8 @@ class MemoryStore final : public ObjectStore {
   using Hook = std::function<io::Task<Result<void>>(std::string operation, std::string key)>;
   Hook before;
   Hook after;
+  // If set, replaces the body of each get(), so that a transfer can break or stall.
+  std::function<std::shared_ptr<io::ByteSource>(std::shared_ptr<io::ByteSource>)> wrap_body;
 
   std::map<std::string, io::SharedBytes> objects;
   std::map<std::string, std::size_t> requests;  // Counts by operation.
@@ -47,7 +49,8 @@ class MemoryStore final : public ObjectStore {
       HANSA_TRY(const auto bytes, find(key));
       if (range && range->offset >= bytes->size()) return make_error(ErrorCode::range, "the range is out of bounds");
       auto part = range ? io::share_bytes(bytes->substr(range->offset, range->length)) : bytes;
-      return ObjectBody{.object_size = bytes->size(), .bytes = std::make_shared<io::BufferedSource>(std::move(part))};
+      std::shared_ptr<io::ByteSource> body = std::make_shared<io::BufferedSource>(std::move(part));
+      return ObjectBody{.object_size = bytes->size(), .bytes = wrap_body ? wrap_body(std::move(body)) : body};
     });
   }
   io::Task<Result<ObjectInfo>> head(std::string key) override {
