@@ -2,13 +2,12 @@
 // Redis only to import what zot left. Empty text means that a setting is absent.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "config/check.h"
 #include "config/reader.h"
+#include "importer/zot/redis_settings.h"
 
 namespace hansa::config {
 
@@ -24,20 +23,7 @@ struct DynamoDb {
 };
 
 // The connection settings, from `url` if it is present and otherwise from the separate keys.
-struct Redis {
-  // host:port, or the path of a Unix socket. With `master_name`, they are sentinels. Otherwise more than one address
-  // means a Redis Cluster.
-  std::vector<std::string> addresses;
-  bool tls = false;  // The scheme is rediss.
-  std::string username;
-  std::string password;
-  std::int64_t database = 0;
-  std::string master_name;
-  std::string sentinel_username;
-  std::string sentinel_password;
-  std::string key_prefix = "zot";
-  bool operator==(const Redis&) const = default;
-};
+using Redis = importer::zot::RedisSettings;
 
 struct CacheDriver {
   std::optional<DynamoDb> dynamodb;

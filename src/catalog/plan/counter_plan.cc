@@ -66,6 +66,16 @@ void add(StatsRecord& stats, const PullCounts& counts) {
   }
 }
 
+std::string pull_import_key(std::string_view source) {
+  return "imported-pulls/" + std::string(source);
+}
+
+// Returns the end of the current tick on the GC clock, which is an upper bound for the time of any earlier pull.
+Result<std::int64_t> end_of_tick(Snapshot& view) {
+  HANSA_TRY(const auto tick, view.tick());
+  return tick ? tick->record.measured_ms + tick->record.length_ms : 0;
+}
+
 class Fold {
  public:
   Fold(const Planning& planning, const TaskLeadership& task) : planning_(planning), draft_(planning.operation) {
@@ -190,9 +200,7 @@ Result<Plan> plan_pulls(const Planning& planning, std::string_view node, std::st
   if (folded && std::ranges::find(folded->record.batches, batch) != folded->record.batches.end()) return Plan{};
   PullBatchRecord record = counts;
   record.operation = planning.operation;
-  HANSA_TRY(const auto tick, planning.view.tick());
-  // The end of the current tick is an upper bound for the time of these pulls.
-  const std::int64_t measured = tick ? tick->record.measured_ms + tick->record.length_ms : 0;
+  HANSA_TRY(const std::int64_t measured, end_of_tick(planning.view));
   for (auto& [repository, pulled] : record.repositories) {
     for (auto& [reference, count] : pulled) count.measured_ms = measured;
   }
@@ -216,6 +224,44 @@ Result<Plan> plan_fold(const Planning& planning, const TaskLeadership& task) {
     if (!whole) break;
   }
   return std::move(fold).plan();
+}
+
+Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryName& name, const PullCounts& counts) {
+  HANSA_TRY(const auto stored, planning.view.stats(name));
+  HANSA_TRY(const std::int64_t measured, end_of_tick(planning.view));
+  StatsRecord stats = stored ? stored->record : StatsRecord();
+  std::uint64_t total = 0;
+  for (const auto& [reference, count] : counts) {
+    HANSA_TRY(const bool exists, reference_exists(planning.view, name, reference));
+    if (!exists) continue;
+    PullCount& entry = stats.entries[reference];
+    entry.pulls = std::max(entry.pulls, count.pulls);
+    entry.last_ms = std::max(entry.last_ms, count.last_ms);
+    // The other registry's clock is not trusted (P10), so retention counts the age of these pulls from now.
+    if (entry.measured_ms == 0) entry.measured_ms = measured;
+    stats.last_ms = std::max(stats.last_ms, count.last_ms);
+    if (!is_tag(reference)) total += entry.pulls;
+  }
+  if (total <= stats.pulls) return Plan{};
+  stats.pulls = total;
+  HANSA_CHECK(trim(planning.view, name, stats));
+  stats.operation = planning.operation;
+  Draft draft(planning.operation);
+  draft.same(keys::stats(name), stored ? stored->mod : 0).put(keys::stats(name), encode(stats));
+  return std::move(draft).plan();
+}
+
+Result<Plan> plan_finish_pull_import(const Planning& planning, std::string_view source) {
+  HANSA_TRY(const bool finished, pulls_were_imported(planning.view, source));
+  if (finished) return Plan{};
+  Draft draft(planning.operation);
+  draft.same(pull_import_key(source), 0).put(pull_import_key(source), encode_operation_id(planning.operation));
+  return std::move(draft).plan();
+}
+
+Result<bool> pulls_were_imported(Snapshot& view, std::string_view source) {
+  HANSA_TRY(const Revision mod, view.mod_of(pull_import_key(source)));
+  return mod != 0;
 }
 
 }  // namespace hansa::catalog

@@ -40,4 +40,11 @@ Result<Plan> plan_pulls(const Planning& planning, std::string_view node, std::st
 // plan is empty if there are no batches.
 Result<Plan> plan_fold(const Planning& planning, const TaskLeadership& task);
 
+// Raises the statistics of the existing tags and manifests to the counts of another registry. The plan is empty if they
+// are already that high, so it can be repeated.
+Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryName& name, const PullCounts& counts);
+// Records at imported-pulls/<source> that all counts of `source` were imported. The plan is empty if that is recorded.
+Result<Plan> plan_finish_pull_import(const Planning& planning, std::string_view source);
+Result<bool> pulls_were_imported(Snapshot& view, std::string_view source);
+
 }  // namespace hansa::catalog

@@ -1,0 +1,18 @@
+// Reads a bucket of a bbolt database, such as zot's meta.db. bbolt has no C or C++ implementation. Its file format
+// (version 2) is a B+ tree of fixed-size pages in the byte order of the machine, which must be little-endian here.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "importer/zot/record_source.h"
+#include "io/disk.h"
+
+namespace hansa::importer::zot {
+
+// Returns the records of the top-level bucket `bucket` in key order, without nested buckets. The source fails with
+// ErrorCode::corrupt if the file is not a valid database. No other process may write the file meanwhile, and `disk`
+// must outlive the source.
+std::unique_ptr<RecordSource> bolt_bucket(io::Disk& disk, std::string path, std::string bucket);
+
+}  // namespace hansa::importer::zot
