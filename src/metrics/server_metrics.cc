@@ -31,7 +31,7 @@ ServerMetrics::ServerMetrics(const BuildInfo& build)
       received_(registry_.counter("hansa_body_received_bytes_total", "Request body bytes received from clients")),
       stale_answers_(
           registry_.counter("hansa_stale_answers_total",
-                            "Responses served from possibly outdated local metadata because etcd had no quorum")) {
+                            "Responses served from possibly outdated local metadata because its store was unreachable")) {
   registry_.gauge("zot_up", "Always 1 while the server runs").set(1);
   registry_
       .gauge("zot_info", "Build information in the labels; the value is always 0",
@@ -119,13 +119,16 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
               "Client connections refused because an address reached its per-client limit");
   set_gauge("hansa_members", now.members, "Members of the cluster; 1 on a single node");
   set_gauge("hansa_members_alive", now.members_alive,
-            "Members that respond to heartbeats and, while etcd is reachable, hold their liveness lease");
+            "Members that respond to heartbeats and, while the metadata store is reachable, hold their liveness lease");
   set_gauge("hansa_missing_blobs", now.replication.missing,
             "Referenced blobs that this node does not have; on a single node, as of the last scrub");
-  if (now.metadata) export_cluster(now);
+  if (now.metadata) export_metadata(*now.metadata);
+  if (now.metadata && !now.bucket) export_replication(now);
+  if (now.bucket) export_bucket(*now.bucket);
+  if (now.log) export_log(*now.log);
 }
 
-void ServerMetrics::export_cluster(const NodeNumbers& now) {
+void ServerMetrics::export_replication(const NodeNumbers& now) {
   set_counter("hansa_redirects_total", now.redirects, "Blob requests redirected to another member");
   set_gauge("hansa_under_replicated_blobs", now.under_replicated_blobs,
             "Blobs that lack a replica: all while a member is down, otherwise the most that one member is missing");
@@ -150,24 +153,51 @@ void ServerMetrics::export_cluster(const NodeNumbers& now) {
               "Bytes fetched from other members by background replication");
   set_counter("hansa_fetched_blobs_total", blobs.fetched, "Blobs fetched from other members for any reason");
   set_counter("hansa_fetched_bytes_total", blobs.fetched_bytes, "Blob bytes fetched from other members for any reason");
-  const MetadataNumbers& store = *now.metadata;
+}
+
+void ServerMetrics::export_metadata(const MetadataNumbers& store) {
   set_gauge("hansa_metadata_reachable", store.reachable ? 1 : 0,
-            "1 if etcd responded to the latest request, otherwise 0");
+            "1 if the metadata store responded to the latest request, otherwise 0");
   set_gauge("hansa_metadata_alarm", store.alarm ? 1 : 0,
-            "1 if etcd appears to have been rolled back or modified by another writer, otherwise 0");
-  set_gauge("hansa_metadata_size_bytes", store.size, "Size of the etcd database in bytes");
+            "1 if the metadata appears to have been rolled back or modified by another writer, otherwise 0");
+  set_gauge("hansa_metadata_size_bytes", store.size, "Size of the etcd database in bytes; 0 with a commit log");
   set_counter("hansa_metadata_barriers_total", store.barriers,
               "Barriers requested; a barrier waits until the local copy of the metadata is current");
   set_counter("hansa_metadata_barrier_reads_total", store.engine_reads,
-              "Requests sent to etcd for barriers; concurrent barriers share one request");
+              "Requests sent to the metadata store for barriers; concurrent barriers share one request");
   set_counter("hansa_metadata_commits_total", store.commits, "Metadata commits attempted");
   set_counter("hansa_metadata_unknown_commits_total", store.unknown_commits,
-              "Metadata commits whose outcome etcd did not report");
+              "Metadata commits whose outcome the store did not report");
   set_gauge("hansa_view_lag_revisions", store.view_lag,
-            "etcd revisions that the local copy of the metadata has not applied yet");
-  set_counter("hansa_view_resyncs_total", store.resyncs, "Full reloads of the local copy of the metadata from etcd");
+            "Revisions that the local copy of the metadata has not applied yet");
+  set_counter("hansa_view_resyncs_total", store.resyncs, "Full reloads of the local copy of the metadata");
   set_counter("hansa_view_differences_total", store.view_differences,
               "Mismatches found between the members' local copies of the metadata");
+}
+
+void ServerMetrics::export_bucket(const BucketNumbers& bucket) {
+  for (const auto& one : bucket.requests) {
+    registry_
+        .counter("hansa_bucket_requests_total", "Requests to buckets without retries, by store, operation and outcome",
+                 {{"store", one.store}, {"operation", one.operation}, {"outcome", one.outcome}})
+        .advance_to(static_cast<double>(one.count));
+  }
+  set_counter("hansa_bucket_downloaded_bytes_total", bucket.downloaded_bytes, "Blob bytes read from buckets for pulls");
+  set_counter("hansa_bucket_uploaded_bytes_total", bucket.uploaded_bytes, "Blob bytes written to buckets");
+  set_counter("hansa_cache_hits_total", bucket.cache_hits, "Blob reads served from the local cache");
+  set_counter("hansa_cache_misses_total", bucket.cache_misses, "Blob reads that needed the bucket");
+  set_counter("hansa_cache_evictions_total", bucket.cache_evictions, "Blobs evicted from the local cache");
+  set_counter("hansa_cache_errors_total", bucket.cache_errors, "Disk errors and corrupt files in the local cache");
+  set_gauge("hansa_cache_bytes", bucket.cache_bytes, "Size of the local cache in bytes");
+  set_gauge("hansa_cache_limit_bytes", bucket.cache_limit, "Configured limit of the local cache in bytes");
+}
+
+void ServerMetrics::export_log(const LogNumbers& log) {
+  set_counter("hansa_log_reads_total", log.reads, "Requests that read an item of the commit log");
+  set_counter("hansa_log_appends_total", log.appends, "Requests that tried to create an item of the commit log");
+  set_counter("hansa_log_deletes_total", log.deletes, "Requests that deleted an item of the commit log");
+  set_gauge("hansa_log_entries_since_checkpoint", log.entries_since_checkpoint,
+            "Entries of the commit log that a new node must read after the newest checkpoint");
 }
 
 void ServerMetrics::set_source(std::function<NodeNumbers()> source) {

@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/mutex.h"
 #include "metrics/metrics.h"
@@ -58,6 +59,33 @@ struct VoterNumbers {
   std::uint64_t responding = 0;
 };
 
+// Figures of a node on a bucket. All are cumulative, except for the size and the limit of the cache.
+struct BucketNumbers {
+  struct Requests {
+    std::string store;
+    std::string operation;
+    std::string outcome;
+    std::uint64_t count = 0;
+  };
+  std::vector<Requests> requests;
+  std::uint64_t downloaded_bytes = 0;
+  std::uint64_t uploaded_bytes = 0;
+  std::uint64_t cache_hits = 0;
+  std::uint64_t cache_misses = 0;
+  std::uint64_t cache_evictions = 0;
+  std::uint64_t cache_errors = 0;
+  std::uint64_t cache_bytes = 0;
+  std::uint64_t cache_limit = 0;  // Bytes.
+};
+
+// Figures of a commit log. The requests are cumulative.
+struct LogNumbers {
+  std::uint64_t reads = 0;
+  std::uint64_t appends = 0;
+  std::uint64_t deletes = 0;
+  std::uint64_t entries_since_checkpoint = 0;
+};
+
 // The figures that are read at each scrape. Cumulative ones count from the start of the process.
 struct NodeNumbers {
   bool ready = false;
@@ -88,6 +116,8 @@ struct NodeNumbers {
   std::optional<VoterNumbers> voters = std::nullopt;
   std::optional<std::uint64_t> snapshot_age = std::nullopt;       // In seconds. Set if periodic snapshots are enabled.
   std::map<std::string, std::int64_t> certificate_expiries = {};  // Seconds since 1970, by the certificate's use.
+  std::optional<BucketNumbers> bucket = std::nullopt;
+  std::optional<LogNumbers> log = std::nullopt;
 };
 
 class ServerMetrics {
@@ -114,7 +144,10 @@ class ServerMetrics {
   Counter requests_of(std::size_t method, int status);
   // Exports the node's figures. Runs before each scrape.
   void export_node(const NodeNumbers& now);
-  void export_cluster(const NodeNumbers& now);
+  void export_replication(const NodeNumbers& now);
+  void export_metadata(const MetadataNumbers& store);
+  void export_bucket(const BucketNumbers& bucket);
+  void export_log(const LogNumbers& log);
   void set_gauge(const std::string& name, std::uint64_t value, const std::string& help);
   void set_counter(const std::string& name, std::uint64_t total, const std::string& help);
 

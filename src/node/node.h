@@ -36,6 +36,9 @@
 #include "maintenance/retention/retention.h"
 #include "meta/etcd/store.h"
 #include "meta/feed.h"
+#include "meta/log/commit_log.h"
+#include "meta/log/store.h"
+#include "object_store/object_store.h"
 #include "registry/registry.h"
 
 namespace hansa::node {
@@ -78,6 +81,9 @@ struct Ports {
   PeerDirectory* peer_directory = nullptr;  // Null if the network resolves node ids by itself.
   meta::etcd::ChannelFactory channels = nullptr;
   cluster::UrlProber* url_prober = nullptr;  // If null, no client is redirected.
+  // The remaining fields are used only by nodes on a bucket, which also need `peers`.
+  std::map<std::string, object_store::ObjectStore*> stores = {};  // By the names in BucketOptions::stores.
+  meta::log::CommitLog* commit_log = nullptr;                     // If null, the metadata is in etcd (`channels`).
 };
 
 // The state of the voters of a managed etcd, as its supervisor reports it for `status` and `may-stop`.
@@ -107,6 +113,28 @@ struct ClusterOptions {
   io::Duration stop_delay{};  // The least time for which a draining node stays a member while it reports not ready.
   // Optional. Runs once the metadata store responds and before the node writes to it. An error ends the start.
   std::function<io::Task<Result<void>>()> admit = nullptr;
+};
+
+// The settings of a stateless node, whose blobs are in a bucket. Its directory holds only caches, and it has a new id
+// at each start. Options::cluster must be set too. Of that, the node uses `cluster` (required), `url`, `peer`,
+// `max_staleness` and `rules`, and the settings of etcd if there is no commit log.
+struct BucketOptions {
+  std::string node;  // The id of this run. It must never have been used before.
+  struct Store {
+    std::uint64_t part_size = 10 * MiB;
+    bool redirect = false;   // Clients fetch large blobs from the bucket with presigned URLs.
+    std::string zot_prefix;  // Where zot stored its repositories (object_store::Settings::zot_prefix()).
+  };
+  std::map<std::string, Store> stores = {{"default", {}}};  // "default", and one for each route of storage.subPaths.
+  meta::log::StoreOptions log;  // The timings and limits. The node sets the ids, paths and threads.
+  // The TTL of the node's registration in etcd. A commit log has one lease per node, whose TTL is in `log`.
+  io::Duration etcd_lease = std::chrono::seconds(10);
+  io::Duration cleanup_interval = std::chrono::minutes(1);  // How often the records of former nodes are removed.
+  std::string secret_file;                                  // The content of cluster.secretFile, or empty.
+  // Optional. Receives the cluster secret before the node's first peer call.
+  std::function<void(const std::string& secret)> on_secret = nullptr;
+  // Optional. Receives what the start is doing, such as "loading the metadata".
+  std::function<void(std::string activity)> on_activity = nullptr;
 };
 
 // The number of corrupt files that a cluster member keeps in quarantine. It can be small, because other members have
@@ -143,6 +171,7 @@ struct Options {
   // without a clean shutdown. It runs on a pool thread, possibly several times. If null, the node only stops sweeping.
   std::function<void()> displaced = nullptr;
   std::optional<ClusterOptions> cluster;
+  std::optional<BucketOptions> bucket;
 };
 
 // A snapshot of the node's state for metrics. Counters are totals since the node started.

@@ -7,6 +7,8 @@ namespace hansa::peer {
 namespace {
 
 constexpr int max_attempts = 2;  // The second attempt follows a boot nonce challenge.
+// Pods get new addresses all the time. Forgetting the boot nonces costs one challenge per address.
+constexpr std::size_t max_known_boots = 4096;
 
 Error unauthenticated_reply_error(const io::NodeId& to, int status) {
   if (status == unauthorized) {
@@ -24,7 +26,18 @@ HttpPeers::HttpPeers(io::Random& random, PeerOptions options, Resolver resolver)
     : random_(random),
       options_(std::move(options)),
       resolver_(std::move(resolver)),
-      guard_(random, options_.replay_capacity) {}
+      guard_(random, options_.replay_capacity),
+      secret_(options_.secret) {}
+
+void HttpPeers::set_secret(std::string secret) {
+  const MutexLock lock(lock_);
+  secret_ = std::move(secret);
+}
+
+std::string HttpPeers::secret() const {
+  const MutexLock lock(lock_);
+  return secret_;
+}
 
 Result<std::unique_ptr<HttpPeers>> HttpPeers::make(io::asio::EventLoops& loops, io::Random& random, PeerOptions options,
                                                    Resolver resolver) {
@@ -33,14 +46,14 @@ Result<std::unique_ptr<HttpPeers>> HttpPeers::make(io::asio::EventLoops& loops, 
   }
   std::unique_ptr<HttpPeers> peers(new HttpPeers(random, std::move(options), std::move(resolver)));
   http::ClientOptions client{.tls = std::nullopt, .limits = peers->options_.limits, .traffic = peers->options_.traffic};
-  if (const auto& tls = peers->options_.tls) client.tls = http::ClientTls{tls->ca, tls->certificate, tls->key};
+  if (const auto& tls = peers->options_.tls) client.tls = http::ClientTls{tls->ca, tls->certificate, tls->key, tls->trust};
   HANSA_TRY(peers->client_, http::Client::make(loops, std::move(client)));
   return peers;
 }
 
 io::Task<Result<http::ClientResponse>> HttpPeers::send_call(const Call& call, const std::string& address,
                                                             const io::PeerRequest& request) {
-  HANSA_CO_TRY(http::Headers headers, call_headers(call, options_.secret));
+  HANSA_CO_TRY(http::Headers headers, call_headers(call, secret()));
   http::ClientRequest message;
   message.method = http::Method::post;
   message.target = std::string(peer_path) + call.verb;
@@ -70,11 +83,12 @@ io::Task<Result<io::PeerResponse>> HttpPeers::call_at(std::string address, io::N
               .body = request.body != nullptr};
     {
       const MutexLock lock(lock_);
+      if (boots_.size() > max_known_boots) boots_.clear();
       call.boot = boots_[address];
     }
     HANSA_CO_TRY(auto response, co_await send_call(call, address, request));
     auto reply = read_reply(response.status, response.headers);
-    if (!reply || !has_valid_mac(*reply, response.headers, call.nonce, options_.secret)) {
+    if (!reply || !has_valid_mac(*reply, response.headers, call.nonce, secret())) {
       co_return unauthenticated_reply_error(to, response.status);
     }
     if (reply->status == succeeded) {

@@ -37,6 +37,8 @@ struct PeerTls {
   std::string ca;  // Paths of PEM files. See pki/cluster_directory.h.
   std::string certificate;
   std::string key;
+  http::ClientTls::Trust trust = http::ClientTls::Trust::ca_file;  // Which certificates of other members are accepted.
+  bool requires_certificate = true;                                // Callers must present a certificate from the CA.
 };
 
 struct PeerOptions {
@@ -65,11 +67,13 @@ class HttpPeers final : public io::PeerNetwork {
   void serve(Handler handler) override;
   // Like call(), but sends the request to `address` instead of the address that the resolver knows.
   io::Task<Result<io::PeerResponse>> call_at(std::string address, io::NodeId to, io::PeerRequest request);
+  // Replaces PeerOptions::secret. A stateless node learns the secret only from the metadata.
+  void set_secret(std::string secret);
   // Sets the handler of one verb, which also applies while the node is starting or stopping.
   void serve_always(std::string verb, Handler handler);
 
-  // Returns the handler for a dedicated peer listener. If `join` is null, joins are rejected. This object must outlive
-  // that listener.
+  // Returns the handler for a dedicated peer listener, or for the requests under peer_path on the client listener. If
+  // `join` is null, joins are rejected. This object must outlive that listener.
   http::Handler handler(JoinHandler join);
   std::optional<http::TlsFiles> server_tls() const;
   // Reloads the TLS files for outgoing calls. The listener must be reloaded separately.
@@ -77,6 +81,7 @@ class HttpPeers final : public io::PeerNetwork {
 
  private:
   HttpPeers(io::Random& random, PeerOptions options, Resolver resolver);
+  std::string secret() const;
   static io::Task<http::Response> route(HttpPeers* self, JoinHandler join, http::Request* request);
   io::Task<http::Response> handle_call(http::Request* request);
   io::Task<http::Response> run(Call call, http::Request* request);
@@ -89,7 +94,8 @@ class HttpPeers final : public io::PeerNetwork {
   const Resolver resolver_;
   std::unique_ptr<http::Client> client_;
   ReplayGuard guard_;
-  Mutex lock_;
+  mutable Mutex lock_;
+  std::string secret_ HANSA_GUARDED_BY(lock_);
   std::map<std::string, std::string> boots_ HANSA_GUARDED_BY(lock_);  // The last known boot nonce at each address.
   std::map<std::string, std::shared_ptr<const Handler>> verb_handlers_ HANSA_GUARDED_BY(lock_);
   std::shared_ptr<const Handler> handler_ HANSA_GUARDED_BY(lock_);

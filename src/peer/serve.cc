@@ -73,7 +73,7 @@ http::Response HttpPeers::respond(Reply reply, const std::string& nonce, std::sh
   reply.body = body != nullptr;
   http::Response response;
   response.status = reply.status;
-  response.headers = reply_headers(reply, nonce, options_.secret);
+  response.headers = reply_headers(reply, nonce, secret());
   if (body != nullptr) response.body = http::StreamBody{std::move(body), std::nullopt};
   return response;
 }
@@ -81,11 +81,13 @@ http::Response HttpPeers::respond(Reply reply, const std::string& nonce, std::sh
 io::Task<http::Response> HttpPeers::handle_call(http::Request* request) {
   auto call = read_call(*request);
   if (!call) co_return plain_error(failed, call.error());
-  const bool certified = !options_.tls || (request->connection.tls && !request->connection.certificate_name.empty());
-  if (!certified || !has_valid_mac(*call, request->headers, options_.secret)) {
+  const bool certified = !options_.tls || !options_.tls->requires_certificate ||
+                         (request->connection.tls && !request->connection.certificate_name.empty());
+  if (!certified || !has_valid_mac(*call, request->headers, secret())) {
     const Error error = make_error(ErrorCode::unauthenticated, "the request is not from a member of this cluster");
     co_return respond({.status = unauthorized, .text = error_text(error), .body = false}, call->nonce);
   }
+  if (request->exempt_from_client_limits) request->exempt_from_client_limits();
   if (call->to != options_.self.value()) {
     const Error error = make_error(ErrorCode::unavailable, "the address of node " + call->to +
                                                                " is out of date; this is " + options_.self.value());

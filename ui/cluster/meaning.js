@@ -29,11 +29,21 @@ export function durationText(seconds) {
 // A single node has no external metadata store and no replication watermark.
 export const isSingle = (status) => status.members.length === 1 && Object.keys(status.metadata ?? {}).length === 0;
 
+// The members of a cluster on a bucket are stateless, so nothing is replicated.
+export const onBucket = (status) => Boolean(status.bucket);
+
+// Returns the name of the service that stores a cluster's metadata.
+export function engineOf(metadata) {
+  if (metadata.kind === 'log') return `commit log at ${metadata.location}`;
+  return metadata.version ? `etcd ${metadata.version}` : 'etcd';
+}
+
 // Returns the name by which operators know a member, which is usually its host.
 export const nameOf = (status, id) => String(status.members.find((member) => member.id === id)?.name ?? id);
 
 export function contentOf(member, single) {
   if (single) return {kind: 'good', text: 'complete', detail: ''};
+  if (member.role === 'stateless') return {kind: 'quiet', text: 'cache only', detail: ''};
   const pending = count(member.repair?.pending);
   const missing = pending > 0 ? `${counted(pending, 'blob', 'blobs')} missing` : '';
   if (!member.in_layout) return {kind: 'quiet', text: 'none', detail: 'stores no replicas'};

@@ -2,8 +2,8 @@
 // the DOM only through textContent.
 import {makeChart, newest, topOf} from './chart.js';
 import {
-  contentOf, count, counted, isSingle, list, nameOf, numberText, pageOf, ratesOf, rateText, repairText, sizeText,
-  steps, sumOf,
+  contentOf, count, counted, engineOf, isSingle, list, nameOf, numberText, onBucket, pageOf, ratesOf, rateText,
+  repairText, sizeText, steps, sumOf,
 } from './meaning.js';
 
 const fullDisk = 0.9;
@@ -63,6 +63,13 @@ function tile(id, text, detail, kind) {
   box.className = kind;
 }
 
+function showBucketTile(bucket) {
+  const stores = list(bucket.stores);
+  const failing = stores.some((store) => !store.reachable);
+  tile('tile-content', failing ? 'bucket fails' : 'in the bucket', stores.map((store) => store.location).join(', '),
+    failing ? 'bad' : 'good');
+}
+
 function showTiles(status, rates) {
   const single = isSingle(status);
   const alive = status.members.filter((member) => member.alive).length;
@@ -76,7 +83,8 @@ function showTiles(status, rates) {
   const copies = counted(count(status.layout?.write_copies), 'replica', 'replicas');
   const complete = worst === 'good' ? 'complete' : 'under-replicated';
   const text = pending > 0 ? `${counted(pending, 'blob', 'blobs')} missing` : complete;
-  tile('tile-content', text, `each push is written to at least ${copies}`, worst);
+  if (onBucket(status)) showBucketTile(status.bucket);
+  else tile('tile-content', text, `each push is written to at least ${copies}`, worst);
   const series = [...rates.values()];
   for (const way of ['sent', 'received']) {
     const sums = sumOf(series.map((one) => one[way]));
@@ -84,7 +92,7 @@ function showTiles(status, rates) {
     tile(`tile-${way}`, sums.length ? rateText(newest(sums)) : 'not yet known', `peak ${rateText(peak)}`, '');
   }
   const metadata = status.metadata ?? {};
-  const detail = metadata.version ? `etcd ${metadata.version}` : '';
+  const detail = metadata.kind === 'log' ? 'commit log' : engineOf(metadata);
   if (single) tile('tile-metadata', 'on this node', 'revision ' + count(status.revision), 'good');
   else if (metadata.reachable) tile('tile-metadata', 'reachable', detail, 'good');
   else tile('tile-metadata', 'unreachable', detail, 'bad');
@@ -145,7 +153,7 @@ function updateRow(row, member, status, rates) {
   row.self.hidden = member.id !== status.self;
   setText(row.url, String(member.url ?? ''));
   const role = member.role === 'store' ? 'storage member' : member.role;
-  const below = [role, member.in_layout ? '' : 'stores no replicas'].filter(Boolean).join(', ');
+  const below = [role, member.in_layout || onBucket(status) ? '' : 'stores no replicas'].filter(Boolean).join(', ');
   const state = member.state === 'active' ? '' : `, ${member.state}`;
   setCell(row.cells.state, (member.alive ? 'alive' : 'dead') + state, below,
     `dotted ${!member.alive ? 'bad' : state ? 'warn' : 'good'}`);
@@ -223,16 +231,18 @@ function updateReplicationItem(child, member, name, single) {
 function showFacts(status) {
   const metadata = status.metadata ?? {};
   const inLayout = counted(list(status.layout?.members).length, 'member', 'members');
-  const facts = [['Revision', numberText(status.revision)],
-    ['Replica placement', `${inLayout} (layout ${count(status.layout?.number)})`]];
+  const facts = [['Revision', numberText(status.revision)]];
+  if (!onBucket(status)) facts.push(['Replica placement', `${inLayout} (layout ${count(status.layout?.number)})`]);
   if (isSingle(status)) {
     facts.unshift(['Stored in', 'this node’s own database']);
   } else {
-    const reachable = `etcd ${metadata.version}, reachable`;
-    facts.unshift(['Stored in', metadata.reachable ? reachable : 'etcd, not reachable from this node']);
+    const engine = metadata.kind === 'log' ? engineOf(metadata) : 'etcd';
+    const reachable = `${engineOf(metadata)}, reachable`;
+    facts.unshift(['Stored in', metadata.reachable ? reachable : `${engine}, not reachable from this node`]);
     const [loaded, at, of] = [metadata.loaded_keys, metadata.applied, metadata.target].map(numberText);
     facts.push(['Local copy', metadata.loading ? `loading, ${loaded} records so far` : `revision ${at} of ${of}`]);
-    facts.push(['Size', sizeText(count(metadata.db_size)) + (metadata.out_of_space ? ', nearly full' : '')]);
+    if (metadata.kind === 'log') facts.push(['Newest checkpoint', String(metadata.checkpoint || 'none yet')]);
+    else facts.push(['Size', sizeText(count(metadata.db_size)) + (metadata.out_of_space ? ', nearly full' : '')]);
     if (metadata.alarm) facts.push(['Alarm', String(metadata.alarm)]);
   }
   keyed(byId('metadata'), facts, ([name]) => name, ([name]) => {
@@ -270,6 +280,7 @@ export function show(status) {
   keyed(byId('members').tBodies[0], status.members, (member) => member.id, createRow,
     (row, member) => updateRow(row, member, status, rates));
   showCharts(status, rates);
+  byId('lacks').parentElement.hidden = onBucket(status);
   keyed(byId('lacks'), status.members, (member) => member.id, createReplicationItem,
     (child, member) => updateReplicationItem(child, member, nameOf(status, member.id), single));
   showFacts(status);

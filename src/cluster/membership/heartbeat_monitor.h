@@ -11,6 +11,8 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
+#include <vector>
 
 #include "base/mutex.h"
 #include "cluster/membership/membership.h"
@@ -23,11 +25,17 @@ namespace hansa::cluster {
 inline constexpr io::Duration heartbeat_interval = std::chrono::milliseconds(300);
 inline constexpr io::Duration heartbeat_timeout = std::chrono::milliseconds(800);  // The deadline of one ping.
 inline constexpr io::Duration heartbeat_ttl = std::chrono::seconds(1);             // How long a response stays valid.
+// After this many failed pings in a row, a node tells the member that it cannot reach it.
+inline constexpr std::uint64_t failed_pings_to_report = 5;
 
 class HeartbeatMonitor {
  public:
-  HeartbeatMonitor(io::PeerNetwork& peers, const Membership& members, io::Clock& clock)
-      : peers_(peers), members_(members), clock_(clock) {}
+  // Returns the load figures of this node. Called once per interval.
+  using SampleLoad = std::function<MemberLoad()>;
+  // With `sample_load`, responses carry the figures that a stateless node does not publish in the metadata.
+  HeartbeatMonitor(io::PeerNetwork& peers, const Membership& members, io::Clock& clock,
+                   SampleLoad sample_load = nullptr)
+      : peers_(peers), members_(members), clock_(clock), sample_load_(std::move(sample_load)) {}
 
   // Registers the handler of the peer verb "ping". `boot` identifies this run of the process.
   void serve(PeerDispatch& dispatch, std::string boot);
@@ -44,6 +52,17 @@ class HeartbeatMonitor {
   // Returns false if the member is known to run a version whose /readyz does not name the member.
   bool identifies(const io::NodeId& id) const;
 
+  // What the pings of one member have shown.
+  struct Report {
+    MemberLoad load;                 // As of its last response, if it samples its load.
+    std::uint64_t failed_pings = 0;  // Since its last response.
+    std::string error;               // Why the last of those failed.
+    std::string reverse_error;       // Why the member's own pings of this node keep failing, or empty.
+  };
+  Report report(const io::NodeId& id) const;
+  // Returns true if a node that is not among the members has pinged this one since the previous call.
+  bool take_unknown_caller() { return unknown_caller_.exchange(false); }
+
   // Adds `bytes` to the load that this node reports, for as long as the returned handle exists.
   std::shared_ptr<const void> sending(std::uint64_t bytes);
 
@@ -57,15 +76,21 @@ class HeartbeatMonitor {
   };
   io::Task<void> loop(io::TaskScope& scope);
   io::Task<void> ping(io::NodeId id);
-  void record(const io::NodeId& id, Heartbeat heartbeat);
+  std::string encode_pong(const io::NodeId& from, const std::string& boot);
+  void record(const io::NodeId& id, Heartbeat heartbeat, Report report);
+  void record_failure(const io::NodeId& id, const Error& error);
+  void forget_all_but(const std::vector<MemberState>& members);
 
   io::PeerNetwork& peers_;
   const Membership& members_;
   io::Clock& clock_;
+  const SampleLoad sample_load_;
+  std::atomic<bool> unknown_caller_ = false;
   const std::shared_ptr<std::atomic<std::uint64_t>> sending_ = std::make_shared<std::atomic<std::uint64_t>>(0);
   std::atomic<bool> leaving_ = false;
   mutable Mutex mutex_;
   std::map<io::NodeId, Heartbeat> heartbeats_ HANSA_GUARDED_BY(mutex_);
+  std::map<io::NodeId, Report> reports_ HANSA_GUARDED_BY(mutex_);
   std::set<io::NodeId> pings_in_flight_ HANSA_GUARDED_BY(mutex_);
 };
 

@@ -40,7 +40,8 @@ void MemberWatch::check() {
       if (was_down) log_.info("a member is responding again", {{"member", names.of(id)}, {"node", id}});
     } else if (!was_down && ++contact.silent_checks == max_silent_checks) {
       log_.warn("a member is not responding",
-                {{"member", names.of(id)}, {"node", id}, {"address", member.record.addresses.peer}});
+                {{"member", names.of(id)}, {"node", id}, {"address", member.record.addresses.peer},
+                 {"error", heartbeats_.report(member.id).error}});
     }
     contacts.emplace(member.id, contact);
   }

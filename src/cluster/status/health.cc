@@ -61,6 +61,25 @@ MayStop check_blobs_stay_available(const StatusInput& input, const MemberFigures
   return {.may = true, .reason = {}};
 }
 
+// A stateless node stores nothing, so only the service matters.
+MayStop may_stop_stateless(const StatusInput& input, const MemberFigures& leaver) {
+  const auto remains = [&](const MemberFigures& other) { return &other != &leaver && other.state.alive; };
+  if (std::ranges::any_of(input.members, remains)) return {.may = true, .reason = {}};
+  return refuse("no other member is alive, so pulls and pushes would fail; no data would be lost");
+}
+
+std::vector<std::string> degraded_stateless(const StatusInput& input) {
+  std::vector<std::string> out;
+  for (const auto& member : input.members) {
+    if (member.state.alive) continue;
+    out.push_back("member " + id_of(member) + " does not respond at " + member.state.record.addresses.peer + " (" +
+                  member.error + "); if it has stopped, it is forgotten automatically, and otherwise uploads that " +
+                  "move between the two nodes fail until that address is reachable (cluster.node.peer)");
+  }
+  out.insert(out.end(), input.also_degraded.begin(), input.also_degraded.end());
+  return out;
+}
+
 }  // namespace
 
 bool is_full(const StatusInput& input, const MemberFigures& member) {
@@ -81,6 +100,7 @@ std::vector<const MemberFigures*> serving(const StatusInput& input) {
 MayStop may_stop(std::string_view id, const StatusInput& input) {
   const MemberFigures* leaver = find(input, id);
   if (leaver == nullptr) return refuse("there is no member " + std::string(id) + "; `hansa cluster status` lists them");
+  if (input.bucket) return may_stop_stateless(input, *leaver);
   if (input.needed_voters.contains(std::string(id))) {
     return refuse("the metadata store (etcd) would lose its quorum without the voter on this node");
   }
@@ -116,6 +136,7 @@ MayStop may_drain(std::string_view id, const StatusInput& input) {
 }
 
 std::vector<std::string> degraded(const StatusInput& input) {
+  if (input.bucket) return degraded_stateless(input);
   std::vector<std::string> out;
   for (const auto& member : input.members) {
     if (member.state.alive) continue;
@@ -147,7 +168,8 @@ std::vector<std::string> degraded(const StatusInput& input) {
 }
 
 Health health_of(const StatusInput& input) {
-  if (!input.metadata_writable || serving(input).size() < input.layout.write_copies) return Health::down;
+  const bool can_store = input.bucket ? input.bucket_writable : serving(input).size() >= input.layout.write_copies;
+  if (!input.metadata_writable || !can_store) return Health::down;
   return degraded(input).empty() && drift(input).empty() ? Health::healthy : Health::degraded;
 }
 

@@ -19,6 +19,7 @@ struct MemberFigures {
   MemberState state;
   std::optional<catalog::ReplicationWatermark> watermark;  // Empty if the member has not published one yet.
   bool silent = false;                                     // It does not respond to the reporting node's heartbeats.
+  std::string error = {};                                  // Why it does not, if that is known.
 };
 
 struct StatusInput {
@@ -38,6 +39,9 @@ struct StatusInput {
   std::string voters = "{}";
   std::vector<TrafficHistory::Member> history;  // Recent traffic. Empty if traffic is not measured.
   std::vector<std::string> balancing = {};      // The clients whose pulls are not spread over all members.
+  // Set if the blobs are in a bucket, to a JSON object that status_json() includes. There is then no layout.
+  std::optional<std::string> bucket = std::nullopt;
+  bool bucket_writable = true;  // False while the requests to a bucket fail.
 };
 
 // Returns true if the member's watermark has reached the revision of the newest layout. It may still have exceptions.

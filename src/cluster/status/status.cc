@@ -102,6 +102,16 @@ Json history_of(const StatusInput& input) {
   return {{"step_seconds", step.count()}, {"members", std::move(members)}};
 }
 
+// Replaces the fields about replicas and voters, which a cluster on a bucket does not have.
+void describe_bucket(Json& status, const std::string& bucket) {
+  status["bucket"] = object_of(bucket);
+  for (const char* field : {"layout", "under_replicated_blobs", "voters", "balancing"}) status.erase(field);
+  for (Json& member : status["members"]) {
+    for (const char* field : {"in_layout", "watermark", "repair"}) member.erase(field);
+    member["role"] = "stateless";
+  }
+}
+
 Result<MemberFigures> figures_of(catalog::Snapshot& view, catalog::Member entry, const catalog::ClusterLayout& layout) {
   MemberFigures figures;
   HANSA_TRY(figures.state, member_state(view, std::move(entry), layout));
@@ -137,7 +147,7 @@ Result<StatusInput> status_input(catalog::Snapshot& view, std::string cluster, s
 std::string status_json(const StatusInput& input) {
   Json members = Json::array();
   for (const auto& member : input.members) members.push_back(member_of(input, member));
-  const Json out = {{"cluster", input.cluster},
+  Json out = {{"cluster", input.cluster},
                     {"self", input.self},
                     {"members", std::move(members)},
                     {"layout",
@@ -154,6 +164,7 @@ std::string status_json(const StatusInput& input) {
                     {"metadata", object_of(input.metadata)},
                     {"voters", voters_of(input)},
                     {"history", history_of(input)}};
+  if (input.bucket) describe_bucket(out, *input.bucket);
   return out.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 

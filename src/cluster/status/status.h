@@ -31,6 +31,12 @@
 //   metadata, voters             the state of the metadata store and of the managed etcd voters
 //   history                      {step_seconds, members: [{id, sent: [], received: []}]}
 //                                bytes per second for each recent step, oldest first; null if unknown
+//
+// A cluster on a bucket has no layout, under_replicated_blobs, voters or balancing. Its members have the role
+// "stateless" and no in_layout, watermark or repair. It has these fields instead:
+//
+//   bucket                       {stores: [{name, location, reachable}], cache_bytes, cache_limit}
+//   metadata.kind, .location     "log" or "etcd", and where the commit log is
 #pragma once
 
 #include <string>

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -73,6 +74,9 @@ struct Request {
   // connection. Reads fail with invalid for bad chunk framing, disconnected for a truncated body, and timeout for a
   // stalled one.
   io::ByteSource* body = nullptr;
+  // Stops counting this connection against the limits of its client. A handler calls it once it has authenticated
+  // another member of the cluster. Null if the request did not come from a server.
+  std::function<void()> exempt_from_client_limits = nullptr;
 
   std::string_view path() const;  // Returns the target without the query.
 };

@@ -64,6 +64,12 @@ void ServerState::leave_request(const std::string& client) {
   release_file(client);
 }
 
+void ServerState::exempt(const std::string& client) {
+  const MutexLock lock(clients_lock_);
+  clients_.release(client);
+  files_.release(client, options.limits.files == 0 ? 1 : 2);
+}
+
 ServerState::Decision ServerState::take_connection(const std::string& client) {
   const Limits& limits = options.limits;
   if (open_connections() >= limits.connections) return {Admission::server_full, "connections", limits.connections};

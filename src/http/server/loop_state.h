@@ -51,6 +51,8 @@ struct ServerState {
   // Like admit() and leave(), for one request on an admitted connection. These do nothing unless Limits::files is set.
   Admission admit_request(const std::string& client);
   void leave_request(const std::string& client);
+  // Releases the client's share of a connection and of its current request. From then on, both belong to the client "".
+  void exempt(const std::string& client);
 
  private:
   struct Decision {

@@ -1,6 +1,7 @@
 #include "http/server/session.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "http/server/response.h"
 #include "io/wait.h"
@@ -38,10 +39,11 @@ class RequestQuotaGuard {
 
 io::Task<void> serve_session(LoopState& loop, Accepted accepted) {
   const bool admitted = accepted.admission == Admission::admitted;
-  const std::string network = accepted.network;
+  std::string network;
   {
     Session session(loop, std::move(accepted));
     co_await session.run();
+    network = session.network();
   }
   if (!admitted) {
     --loop.refusals;
@@ -225,6 +227,7 @@ io::Task<bool> Session::exchange() {
   }
   const RequestQuotaGuard quota_guard(loop_.server, network_);
   request.connection = peer_;
+  request.exempt_from_client_limits = [this] { loop_.server.exempt(std::exchange(network_, {})); };
   IncomingBody body(channel_, {.what = "the request body",
                                .length = request.content_length.value_or(0),
                                .chunked = request.chunked,

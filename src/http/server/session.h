@@ -38,6 +38,8 @@ class Session {
   io::Task<void> run();
   // Wakes the session if it is idle, so that it notices that the server is draining.
   void drain();
+  // Returns the client against whose limits the connection counts. It is empty after an exemption.
+  const std::string& network() const { return network_; }
 
  private:
   enum class End : std::uint8_t {

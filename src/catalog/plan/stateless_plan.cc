@@ -1,0 +1,120 @@
+#include "catalog/plan/stateless_plan.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "catalog/plan/addresses.h"
+#include "catalog/plan/plan_parts.h"
+#include "catalog/records/member_records.h"
+
+namespace hansa::catalog {
+namespace {
+
+// Enough to get past the records of the registered nodes, which are not candidates.
+constexpr std::size_t max_scanned_folded = 10 * max_former_nodes;
+
+std::string secret_file_of(const NodeRecord& node) {
+  const auto found = node.settings.find(std::string(secret_file_rule));
+  return found == node.settings.end() ? std::string(no_secret_file) : found->second;
+}
+
+Result<void> check_same_secret_file(const NodeRecord& own, const Member& other) {
+  const std::string mine = secret_file_of(own);
+  const std::string theirs = secret_file_of(other.record);
+  if (mine == theirs) return {};
+  const std::string member = "the member at " + other.record.addresses.peer;
+  std::string problem = "cluster.secretFile has other content than on " + member;
+  if (mine == no_secret_file) problem = "cluster.secretFile is not set, but it is on " + member;
+  if (theirs == no_secret_file) problem = "cluster.secretFile is set, but not on " + member;
+  return make_error(ErrorCode::denied, Subject::config,
+                    problem +
+                        "; give all nodes the same file. To add or change the file, stop all nodes first, and wait "
+                        "two minutes if one of them was killed");
+}
+
+void remove_registration(Draft& draft, std::string_view id, Revision mod) {
+  draft.same(keys::node(id), mod).remove(keys::node(id)).remove(keys::alive(id));
+}
+
+}  // namespace
+
+Result<Plan> plan_bucket_bootstrap(const Planning& planning, BucketClusterRecord cluster, io::Duration tick_length) {
+  HANSA_TRY(const Revision tick, planning.view.mod_of(keys::tick));
+  if (tick != 0) return Plan{};
+  TickRecord first;
+  first.operation = planning.operation;
+  first.number = 1;
+  first.wall_ms = wall_ms(planning);
+  first.length_ms = std::chrono::duration_cast<std::chrono::milliseconds>(tick_length).count();
+  cluster.operation = planning.operation;
+  Draft draft(planning.operation);
+  draft.same(std::string(keys::tick), 0).put(std::string(keys::tick), encode(first));
+  draft.same(std::string(bucket_cluster_key), 0).put(std::string(bucket_cluster_key), encode(cluster));
+  return std::move(draft).plan();
+}
+
+Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRecord node, meta::LeaseId lease,
+                           SameAddress same_address) {
+  Draft draft(planning.operation);
+  HANSA_TRY(const auto members, planning.view.nodes());
+  std::size_t replaced = 0;
+  for (const Member& other : members) {
+    if (other.id == id) continue;
+    const bool replace = same_address == SameAddress::replace && replaced < max_replaced_nodes &&
+                         is_same_address(node.addresses.peer, other.record.addresses.peer);
+    if (replace) {
+      remove_registration(draft, other.id, other.mod);
+      ++replaced;
+    } else {
+      HANSA_CHECK(check_same_secret_file(node, other));
+    }
+  }
+  // The guard orders concurrent registrations, so that each one is checked against the others.
+  HANSA_TRY(const Revision guard, planning.view.mod_of(address_guard));
+  draft.same(std::string(address_guard), guard)
+      .put(std::string(address_guard), encode_operation_id(planning.operation));
+  AliveRecord alive;
+  alive.operation = node.operation = planning.operation;
+  alive.boot = node.boot;
+  draft.put(keys::node(id), encode(node), lease).put(keys::alive(id), encode(alive), lease);
+  return std::move(draft).plan();
+}
+
+Result<Plan> plan_unregister(const Planning& planning, std::string_view id) {
+  HANSA_TRY(const Revision mod, planning.view.mod_of(keys::node(id)));
+  if (mod == 0) {
+    return make_error(ErrorCode::not_found,
+                      "there is no member " + std::string(id) + "; `hansa cluster status` lists them");
+  }
+  Draft draft(planning.operation);
+  remove_registration(draft, id, mod);
+  return std::move(draft).plan();
+}
+
+Result<std::vector<std::string>> former_nodes(Snapshot& view) {
+  const std::string prefix = keys::folded("");
+  HANSA_TRY(const auto records, view.range(prefix, "", max_scanned_folded));
+  std::vector<std::string> ids;
+  for (const meta::KeyValue& record : records) {
+    if (ids.size() == max_former_nodes) break;
+    std::string id = record.key.substr(prefix.size());
+    HANSA_TRY(const Revision registered, view.mod_of(keys::node(id)));
+    if (registered != 0) continue;
+    HANSA_TRY(const auto batches, view.range(keys::pulls(id, ""), "", 1));
+    if (batches.empty()) ids.push_back(std::move(id));
+  }
+  return ids;
+}
+
+Result<Plan> plan_remove_former_nodes(const Planning& planning, const std::vector<std::string>& ids) {
+  HANSA_TRY(const auto former, former_nodes(planning.view));
+  Draft draft(planning.operation);
+  for (const std::string& id : former) {
+    if (std::ranges::find(ids, id) == ids.end()) continue;
+    HANSA_TRY(const Revision mod, planning.view.mod_of(keys::folded(id)));
+    draft.same(keys::folded(id), mod).remove(keys::folded(id));
+  }
+  return draft.writes() == 0 ? Plan{} : std::move(draft).plan();
+}
+
+}  // namespace hansa::catalog

@@ -1,0 +1,101 @@
+#include "cluster/membership/stateless_member.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "io/wait.h"
+
+namespace hansa::cluster {
+
+io::Task<Result<void>> StatelessMember::register_node(catalog::SameAddress same_address) {
+  if (lease_ == nullptr || !lease_->alive()) {
+    HANSA_CO_TRY(lease_, co_await ports_.store.lease(timing_.lease_ttl));
+  }
+  catalog::Planner plan = [this, lease = lease_->id(), same_address](const catalog::Planning& planning) {
+    return plan_register(planning, ports_.members.self().value(), record_, lease, same_address);
+  };
+  const auto done = co_await ports_.catalog.submit(std::move(plan));
+  refused_ = !done && done.error().code == ErrorCode::denied && done.error().subject == Subject::config;
+  if (done) co_return Result<void>{};
+  // A restored store may not know the lease, so the next attempt takes a new one.
+  if (!refused_) lease_.reset();
+  co_return done.error();
+}
+
+void StatelessMember::run(io::TaskScope& scope) {
+  scope.spawn("registration", registration_loop());
+  scope.spawn("remove former nodes", cleanup_loop());
+}
+
+bool StatelessMember::is_registered() const {
+  const auto members = ports_.members.members();
+  return lease_ != nullptr && lease_->alive() &&
+         std::ranges::find(members, ports_.members.self(), &MemberState::id) != members.end();
+}
+
+io::Task<Result<void>> StatelessMember::restore_registration() {
+  HANSA_CO_CHECK(co_await ports_.catalog.barrier());
+  if (is_registered()) co_return Result<void>{};
+  HANSA_CO_CHECK(co_await register_node(catalog::SameAddress::keep));
+  ports_.log.info("registered this node again, because its lease had ended or its registration was removed");
+  co_return Result<void>{};
+}
+
+bool StatelessMember::view_may_be_behind() {
+  bool behind = ports_.heartbeats.take_unknown_caller();
+  // Entries usually arrive from the peer that wrote them, so they get one interval to do so.
+  if (const auto view = ports_.catalog.snapshot(); view && view->revision() < peers_applied_) behind = true;
+  peers_applied_ = 0;
+  for (const MemberState& member : ports_.members.members()) {
+    const HeartbeatMonitor::Report report = ports_.heartbeats.report(member.id);
+    if (report.failed_pings == 0) peers_applied_ = std::max(peers_applied_, report.load.applied);
+    if (report.failed_pings > 0 && report.failed_pings <= max_pings_while_stopping) behind = true;
+  }
+  return behind;
+}
+
+io::Task<void> StatelessMember::registration_loop() {
+  while (true) {
+    auto slept = co_await io::sleep_for(registration_check_interval);
+    if (!slept) co_return;
+    if (!view_may_be_behind() && is_registered()) continue;
+    const auto done = co_await restore_registration();
+    if (!done && done.error().code == ErrorCode::cancelled) co_return;
+    if (done || is_registered() || !failure_log_limiter_.count(ports_.clock.boot())) continue;
+    ports_.log.warn("failed to register this node again; retrying", {{"error", done.error().message}});
+  }
+}
+
+// A node that has only lost its lease for a moment still needs its record to avoid counting pulls twice. So a record is
+// removed only if it was a candidate at the previous cleanup too.
+io::Task<Result<void>> StatelessMember::remove_former_nodes() {
+  std::vector<std::string> due;
+  {
+    HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
+    HANSA_CO_TRY(auto now, catalog::former_nodes(view));
+    due = std::exchange(former_, std::move(now));
+  }
+  // One member is enough. If two act, the second commit fails its compares.
+  const auto members = ports_.members.members();
+  const auto responds = [this](const MemberState& member) { return ports_.heartbeats.fresh(member.id).has_value(); };
+  const auto first = std::ranges::find_if(members, responds);
+  if (due.empty() || former_.empty() || first == members.end() || first->id != ports_.members.self()) {
+    co_return Result<void>{};
+  }
+  catalog::Planner plan = [due](const catalog::Planning& planning) { return plan_remove_former_nodes(planning, due); };
+  HANSA_CO_CHECK(co_await ports_.catalog.submit(std::move(plan), catalog::Weight::heavy));
+  co_return Result<void>{};
+}
+
+io::Task<void> StatelessMember::cleanup_loop() {
+  while (true) {
+    auto slept = co_await io::sleep_for(timing_.cleanup_interval);
+    if (!slept) co_return;
+    const auto done = co_await remove_former_nodes();
+    if (done) continue;
+    if (done.error().code == ErrorCode::cancelled) co_return;
+    ports_.log.debug("failed to remove the records of former nodes; retrying", {{"error", done.error().message}});
+  }
+}
+
+}  // namespace hansa::cluster

@@ -1,0 +1,75 @@
+// StatelessMember maintains the membership of a node on a bucket (catalog/plan/stateless_plan.h). While nothing changes
+// it makes no request to the metadata store, where each one may cost money. It has three jobs:
+//
+// - It registers the node, and does so again if the lease was lost or the registration was removed.
+// - It brings the view up to date when heartbeats suggest that it is behind. The view of a commit log advances only on
+//   a request, so an idle node would otherwise learn late that a member has come or gone.
+// - It removes the last records of former nodes.
+//
+// Thread safety: use it on one executor. refused() may be called from any thread. The objects in Ports must outlive it.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/log.h"
+#include "catalog/catalog.h"
+#include "catalog/plan/stateless_plan.h"
+#include "cluster/membership/heartbeat_monitor.h"
+#include "cluster/membership/membership.h"
+#include "io/log_rate_limiter.h"
+#include "io/scope.h"
+
+namespace hansa::cluster {
+
+inline constexpr io::Duration registration_check_interval = std::chrono::seconds(1);
+// A member that has failed at most this many pings may be in the middle of a clean stop.
+inline constexpr std::uint64_t max_pings_while_stopping = 15;
+
+class StatelessMember {
+ public:
+  struct Ports {
+    meta::MetadataStore& store;
+    catalog::Catalog& catalog;
+    const Membership& members;
+    HeartbeatMonitor& heartbeats;
+    io::Clock& clock;
+    Logger& log;
+  };
+  struct Timing {
+    io::Duration lease_ttl;
+    io::Duration cleanup_interval;
+  };
+  StatelessMember(Ports ports, catalog::NodeRecord record, Timing timing)
+      : ports_(ports), record_(std::move(record)), timing_(timing) {}
+
+  // Registers this node in place of any other with its peer address. Fails as catalog::plan_register() does.
+  io::Task<Result<void>> start() { return register_node(catalog::SameAddress::replace); }
+  void run(io::TaskScope& scope);
+  // Ends the lease, and with it the registration. Close the scope first.
+  void end() { lease_.reset(); }
+  // Returns true while the node cannot register again because the other members have another secret.
+  bool refused() const { return refused_; }
+
+ private:
+  io::Task<Result<void>> register_node(catalog::SameAddress same_address);
+  bool is_registered() const;
+  io::Task<Result<void>> restore_registration();
+  bool view_may_be_behind();
+  io::Task<void> registration_loop();
+  io::Task<Result<void>> remove_former_nodes();
+  io::Task<void> cleanup_loop();
+
+  const Ports ports_;
+  const catalog::NodeRecord record_;
+  const Timing timing_;
+  std::unique_ptr<meta::Lease> lease_;
+  catalog::Revision peers_applied_ = 0;  // The newest revision that a peer had reported at the previous check.
+  std::vector<std::string> former_;      // The result of catalog::former_nodes() at the previous cleanup.
+  io::LogRateLimiter failure_log_limiter_;
+  std::atomic<bool> refused_ = false;
+};
+
+}  // namespace hansa::cluster

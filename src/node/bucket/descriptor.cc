@@ -1,0 +1,211 @@
+#include "node/bucket/descriptor.h"
+
+#include <algorithm>
+#include <cctype>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "cluster/json_fields.h"
+#include "io/wait.h"
+
+namespace hansa::node {
+namespace {
+
+constexpr std::uint64_t descriptor_format = 1;
+constexpr std::size_t max_descriptor_bytes = 64 * KiB;
+constexpr std::size_t max_cluster_id_length = 64;
+constexpr std::size_t access_probe_id_bytes = 8;
+constexpr std::size_t max_listed_markers = 256;
+constexpr std::string_view hansa_directory = "_hansa/";
+
+std::string encode_descriptor(const Descriptor& descriptor) {
+  const nlohmann::json json = {{"format", descriptor_format},
+                               {"cluster", descriptor.cluster},
+                               {"metadata", {{"kind", descriptor.metadata.kind}, {"name", descriptor.metadata.name}}}};
+  return json.dump(1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+}
+
+Result<Descriptor> decode_descriptor(const std::string& text, const std::string& location) {
+  const Error damaged = make_error(ErrorCode::corrupt, location + " is damaged; replace it with its copy, which is " +
+                                                           "cluster.json in the cluster's directory beside it");
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  if (!json.is_object()) return damaged;
+  if (cluster::number_in(json, "format").value_or(0) > descriptor_format) {
+    return make_error(ErrorCode::unsupported, location + " was written by a newer version of Hansa; upgrade this node");
+  }
+  const auto metadata = json.find("metadata");
+  if (metadata == json.end() || !metadata->is_object()) return damaged;
+  Descriptor out{.cluster = cluster::text_in(json, "cluster").value_or(""),
+                 .metadata = {.kind = cluster::text_in(*metadata, "kind").value_or(""),
+                              .name = cluster::text_in(*metadata, "name").value_or("")}};
+  const bool valid_id = !out.cluster.empty() && out.cluster.size() <= max_cluster_id_length &&
+                        std::ranges::all_of(out.cluster, [](unsigned char c) { return std::isalnum(c) != 0; });
+  if (!valid_id) return damaged;
+  return out;
+}
+
+std::string metadata_text(const MetadataLocation& where) {
+  if (where.kind == "dynamodb") return "in the DynamoDB table " + where.name + " (storage.cacheDriver)";
+  if (where.kind == "etcd") return "in etcd under the prefix " + where.name + " (cluster.metadata.etcd)";
+  if (where.kind == "bucket") return "in the bucket (neither DynamoDB nor etcd is configured)";
+  return "in \"" + where.kind + "\", which this version does not know";
+}
+
+// Returns up to `limit` keys under `prefix`, without the prefix.
+io::Task<Result<std::set<std::string>>> names_under(object_store::ObjectStore& store, std::string prefix,
+                                                    std::size_t limit) {
+  std::set<std::string> names;
+  std::string token;
+  do {
+    HANSA_CO_TRY(auto page, co_await store.list(prefix, token));
+    for (const auto& object : page.items) names.insert(object.key.substr(prefix.size()));
+    token = std::move(page.next);
+  } while (!token.empty() && names.size() < limit);
+  co_return names;
+}
+
+io::Task<Result<std::optional<Descriptor>>> fetch_descriptor(object_store::ObjectStore& store,
+                                                             MetadataLocation configured) {
+  const std::string location = store.location(std::string(descriptor_key));
+  const auto text = co_await object_store::read_object(store, std::string(descriptor_key), max_descriptor_bytes);
+  if (!text && text.error().code == ErrorCode::not_found) co_return std::optional<Descriptor>();
+  if (!text) co_return text.error();
+  HANSA_CO_TRY(Descriptor descriptor, decode_descriptor(*text, location));
+  if (descriptor.metadata == configured) co_return std::optional(std::move(descriptor));
+  co_return make_error(ErrorCode::invalid, Subject::config,
+                       location + " says that this cluster keeps its metadata " + metadata_text(descriptor.metadata) +
+                           ", but the configuration puts it " + metadata_text(configured) +
+                           ". Use the same settings as the other nodes, or another rootdirectory for a new registry");
+}
+
+// A route is "/NAME". The prefix keeps a route named "/default" apart from the default store.
+std::string marker_of(const std::string& store) {
+  return store.starts_with('/') ? "route-" + store.substr(1) : store;
+}
+
+std::string store_of_marker(const std::string& marker) {
+  constexpr std::string_view route = "route-";
+  return marker.starts_with(route) ? "/" + marker.substr(route.size()) : marker;
+}
+
+// `known` says that the cluster has used a store of this name before.
+io::Task<Result<void>> mark_store(object_store::ObjectStore& store, std::string name, std::string prefix, bool known) {
+  const std::string directory = prefix + "store/";
+  HANSA_CO_TRY(auto markers, co_await names_under(store, directory, max_listed_markers));
+  const bool marked = markers.erase(marker_of(name)) > 0;
+  // Garbage collection of one store would delete the objects of the other.
+  if (!markers.empty()) {
+    co_return make_error(ErrorCode::invalid, Subject::config,
+                         "storage.subPaths: " + store.location("") + " is the cluster's store \"" +
+                             store_of_marker(*markers.begin()) + "\" and cannot also be \"" + name +
+                             "\"; give each store its own bucket or rootdirectory");
+  }
+  if (marked) co_return Result<void>{};
+  if (known) {
+    co_return make_error(ErrorCode::invalid, Subject::config,
+                         "storage.subPaths: " + store.location("") + " is not the cluster's store \"" + name +
+                             "\", because it has nothing under " + directory +
+                             "; use the same bucket and rootdirectory as the other nodes");
+  }
+  co_return co_await store.put(directory + marker_of(name), io::share_bytes(name + "\n"),
+                               object_store::ObjectKind::metadata);
+}
+
+}  // namespace
+
+std::string cluster_prefix(std::string_view cluster) {
+  return std::string(hansa_directory) + std::string(cluster) + "/";
+}
+
+io::Task<Result<bool>> has_objects(object_store::ObjectStore& store, std::string prefix) {
+  HANSA_CO_TRY(const auto names, co_await names_under(store, std::move(prefix), 1));
+  co_return !names.empty();
+}
+
+io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random& random) {
+  const std::string key = std::string(hansa_directory) + "access-check-" + random.hex(access_probe_id_bytes);
+  // Some servers create a missing bucket on the first write, which would hide a misspelled name.
+  HANSA_CO_CHECK(co_await has_objects(store, key));
+  HANSA_CO_CHECK(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::content));
+  const auto read = co_await object_store::read_object(store, key, max_descriptor_bytes);
+  HANSA_CO_CHECK(co_await store.remove(key));
+  if (!read) co_return read.error();
+  HANSA_CO_TRY(auto upload, co_await store.begin_upload(key));
+  co_return co_await store.abort_upload(std::move(upload));
+}
+
+io::Task<Result<std::optional<Descriptor>>> read_descriptor(object_store::ObjectStore& store,
+                                                            MetadataLocation configured) {
+  HANSA_CO_TRY(auto descriptor, co_await fetch_descriptor(store, configured));
+  if (descriptor) co_return descriptor;
+  HANSA_CO_TRY(const auto names, co_await names_under(store, std::string(hansa_directory), max_listed_markers));
+  const auto data = std::ranges::find_if(names, [](const std::string& name) { return name.contains('/'); });
+  if (data == names.end()) co_return std::optional<Descriptor>();
+  // Another node may have created the cluster between the two requests.
+  HANSA_CO_TRY(descriptor, co_await fetch_descriptor(store, configured));
+  if (descriptor) co_return descriptor;
+  const std::string prefix = cluster_prefix(data->substr(0, data->find('/')));
+  co_return make_error(ErrorCode::corrupt, store.location(std::string(descriptor_key)) + " is missing, but " +
+                                               store.location(prefix) + " holds a registry. Copy " +
+                                               store.location(prefix + "cluster.json") +
+                                               " there, or use another rootdirectory for a new registry");
+}
+
+io::Task<Result<Descriptor>> create_descriptor(object_store::ObjectStore& store, Descriptor proposed) {
+  const std::string key(descriptor_key);
+  const io::SharedBytes text = io::share_bytes(encode_descriptor(proposed));
+  auto created = co_await store.create(key, text);
+  // The commit log tests its own conditional writes. With the metadata elsewhere, the bucket may lack them.
+  if (proposed.metadata.kind != "bucket") {
+    if (created) created = co_await store.create(key, text);
+    if (created || created.error().code == ErrorCode::unsupported) {
+      HANSA_CO_TRY(const auto present, co_await fetch_descriptor(store, proposed.metadata));
+      if (!present) HANSA_CO_CHECK(co_await store.put(key, text, object_store::ObjectKind::metadata));
+      HANSA_CO_CHECK(co_await io::sleep_for(descriptor_settle_time));
+    }
+  }
+  HANSA_CO_TRY(auto descriptor, co_await fetch_descriptor(store, proposed.metadata));
+  if (descriptor) co_return *std::move(descriptor);
+  if (created || created.error().code == ErrorCode::exists) {
+    co_return make_error(ErrorCode::unavailable, "another node is still writing " + store.location(key));
+  }
+  Error error = std::move(created).error();
+  if (error.code == ErrorCode::unsupported) {
+    error.message += "; keep the metadata in DynamoDB (storage.cacheDriver) or etcd (cluster.metadata.etcd) instead";
+  }
+  co_return error;
+}
+
+io::Task<Result<void>> register_stores(Descriptor descriptor,
+                                       std::map<std::string, object_store::ObjectStore*> stores) {
+  object_store::ObjectStore& main = *stores.at(std::string(default_store));
+  const std::string prefix = cluster_prefix(descriptor.cluster);
+  const std::string directory = prefix + "routes/";
+  HANSA_CO_TRY(const auto routes, co_await names_under(main, directory, max_listed_markers));
+  for (const std::string& marker : routes) {
+    if (stores.contains(store_of_marker(marker))) continue;
+    co_return make_error(ErrorCode::invalid, Subject::config,
+                         "storage.subPaths lacks the route \"" + store_of_marker(marker) +
+                             "\", whose images this node could not serve. Add it; or, if its images are no longer " +
+                             "needed, stop the nodes that have it and delete " + main.location(directory + marker));
+  }
+  HANSA_CO_TRY(const bool copied, co_await has_objects(main, prefix + "cluster.json"));
+  if (!copied) {
+    HANSA_CO_CHECK(co_await main.put(prefix + "cluster.json", io::share_bytes(encode_descriptor(descriptor)),
+                                     object_store::ObjectKind::metadata));
+  }
+  HANSA_CO_CHECK(co_await mark_store(main, std::string(default_store), prefix, false));
+  for (const auto& [name, store] : stores) {
+    if (name == default_store) continue;
+    const bool known = routes.contains(marker_of(name));
+    HANSA_CO_CHECK(co_await mark_store(*store, name, prefix, known));
+    if (known) continue;
+    HANSA_CO_CHECK(co_await main.put(directory + marker_of(name), io::share_bytes(store->location("") + "\n"),
+                                     object_store::ObjectKind::metadata));
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace hansa::node
