@@ -19,6 +19,7 @@
 #include "base/per_client_quota.h"
 #include "base/result.h"
 #include "blob/store.h"
+#include "bucket/storage.h"
 #include "catalog/catalog.h"
 #include "cluster/replication/replicator.h"
 #include "cluster/routing/route.h"
@@ -33,6 +34,7 @@
 #include "io/traffic.h"
 #include "maintenance/gc/gc_restore.h"
 #include "maintenance/gc/time_window.h"
+#include "maintenance/options.h"
 #include "maintenance/retention/retention.h"
 #include "meta/etcd/store.h"
 #include "meta/feed.h"
@@ -120,13 +122,23 @@ struct ClusterOptions {
 // `max_staleness` and `rules`, and the settings of etcd if there is no commit log.
 struct BucketOptions {
   std::string node;  // The id of this run. It must never have been used before.
+  // If false, the node serves one command. It has no peers, does not register and runs no background jobs.
+  bool member = true;
   struct Store {
-    std::uint64_t part_size = 10 * MiB;
-    bool redirect = false;   // Clients fetch large blobs from the bucket with presigned URLs.
-    std::string zot_prefix;  // Where zot stored its repositories (object_store::Settings::zot_prefix()).
+    bool redirect = false;        // Clients fetch large blobs from the bucket with presigned URLs.
+    std::string zot_prefix = {};  // Where zot stored its repositories (object_store::Settings::zot_prefix()).
+    // Optional. Returns the latest error while the requests to the store fail, and otherwise empty text.
+    std::function<std::string()> outage = nullptr;
   };
-  std::map<std::string, Store> stores = {{"default", {}}};  // "default", and one for each route of storage.subPaths.
-  meta::log::StoreOptions log;  // The timings and limits. The node sets the ids, paths and threads.
+  std::map<std::string, Store> stores;  // "default", and one for each route of storage.subPaths.
+  std::map<std::string, maintenance::StoreOptions> sub_paths;  // Garbage collection and retention, by route.
+  // See maintenance::Options.
+  io::Duration upload_lifetime = maintenance::Options().upload_lifetime;
+  io::Duration orphan_scan_interval = maintenance::Options().orphan_scan_interval;
+  // The timings, limits and `on_stop` of the commit log, and the limits of the cache and of uploads. The node sets the
+  // ids and paths in both.
+  meta::log::StoreOptions log;
+  bucket::StorageOptions storage;
   // The TTL of the node's registration in etcd. A commit log has one lease per node, whose TTL is in `log`.
   io::Duration etcd_lease = std::chrono::seconds(10);
   io::Duration cleanup_interval = std::chrono::minutes(1);  // How often the records of former nodes are removed.
@@ -198,6 +210,8 @@ struct Status {
   cluster::ReplicationProgress repair;        // Meaningful on cluster members.
   std::uint64_t fetched_blobs = 0;            // Blobs fetched from other members.
   std::uint64_t fetched_bytes = 0;
+  std::optional<bucket::StorageStats> bucket;  // Set on a bucket.
+  std::optional<meta::log::LogStatus> log;     // Set if the metadata is in a commit log.
 };
 
 // The parts of the cluster status that the metrics show.
@@ -216,6 +230,8 @@ class Node {
   // Announces that this node will stop soon, so that other members no longer redirect clients to it. The node still
   // serves all requests.
   virtual void begin_shutdown() = 0;
+  // Waits for at most `limit` until no upload session is open that would be lost with this process.
+  virtual io::Task<void> await_uploads(io::Duration limit) = 0;
   // Stops maintenance and closes the stores. No registry call may be in progress.
   virtual io::Task<void> stop() = 0;
 
@@ -243,7 +259,9 @@ class Node {
   // Updates the etcd endpoints (etcd::Store::set_endpoints). Does nothing on a single node.
   virtual void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) = 0;
   // Runs "drain ID", "undrain ID", "forget ID", "may-stop [ID]" or "clear-alarm". Returns a message for the operator,
-  // or JSON for "may-stop". ID may also be a member's name (cluster/membership/member_names.h).
+  // or JSON for "may-stop". ID may also be a member's name (cluster/membership/member_names.h). A node on a
+  // bucket cannot drain, but also runs "checkpoint", "raise-format", and "adopt" and "remove-originals"
+  // (adoption/adoption.h), whose messages have several lines.
   virtual io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) = 0;
   // Runs one garbage collection cycle now, in addition to the periodic ones.
   virtual io::Task<Result<void>> collect() = 0;

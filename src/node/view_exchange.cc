@@ -38,7 +38,7 @@ class FileSource final : public io::ByteSource {
   std::uint64_t at_ = 0;
 };
 
-nlohmann::json json_of(const meta::etcd::ViewSums& sums) {
+nlohmann::json json_of(const meta::ViewSums& sums) {
   nlohmann::json json = {{"head", sums.head_version}, {"revision", sums.revision}, {"sums", nlohmann::json::object()}};
   for (const auto& [prefix, sum] : sums.sums) json["sums"][prefix] = sum;
   return json;
@@ -61,13 +61,13 @@ std::optional<std::string> key_in(const nlohmann::json& json, const char* name) 
 
 }  // namespace
 
-std::string encode_sums(const meta::etcd::ViewSums& sums) {
+std::string encode_sums(const meta::ViewSums& sums) {
   return json_of(sums).dump();
 }
 
-Result<meta::etcd::ViewSums> decode_sums(std::string_view text) {
+Result<meta::ViewSums> decode_sums(std::string_view text) {
   const auto json = nlohmann::json::parse(text, nullptr, false);
-  meta::etcd::ViewSums out;
+  meta::ViewSums out;
   const bool understood = json.is_object() && json.contains("head") && json["head"].is_number_unsigned() &&
                           json.contains("revision") && json["revision"].is_number_unsigned() && json.contains("sums") &&
                           json["sums"].is_object();
@@ -100,7 +100,7 @@ Result<ViewPartRequest> decode_part_request(std::string_view text) {
                          .sums = *std::move(sums)};
 }
 
-std::vector<std::string> differing(const meta::etcd::ViewSums& mine, const meta::etcd::ViewSums& theirs) {
+std::vector<std::string> differing(const meta::ViewSums& mine, const meta::ViewSums& theirs) {
   std::vector<std::string> out;
   if (mine.head_version != theirs.head_version || mine.head_version == 0) return out;
   std::map<std::string, std::pair<std::string, std::string>> both;
@@ -112,8 +112,8 @@ std::vector<std::string> differing(const meta::etcd::ViewSums& mine, const meta:
   return out;
 }
 
-bool should_reload(const std::string& self, const meta::etcd::ViewSums& mine,
-                   const std::map<std::string, meta::etcd::ViewSums>& theirs, bool differed_before) {
+bool should_reload(const std::string& self, const meta::ViewSums& mine,
+                   const std::map<std::string, meta::ViewSums>& theirs, bool differed_before) {
   std::size_t agreeing = 1;
   // Counts the differing peers by their checksums.
   std::map<std::vector<std::pair<std::string, std::string>>, std::size_t> others;
@@ -167,7 +167,7 @@ void ViewExchange::remove_leftovers(io::Disk& disk, const std::string& directory
 }
 
 ViewExchange::ViewExchange(io::Disk& disk, io::Random& random, Logger& log, io::PeerNetwork& peers,
-                           const cluster::Membership& members, meta::etcd::Store& store, std::string directory)
+                           const cluster::Membership& members, meta::ReplicatedStore& store, std::string directory)
     : disk_(disk),
       random_(random),
       log_(log),
@@ -225,7 +225,7 @@ io::Task<void> ViewExchange::compare_loop() {
   }
 }
 
-io::Task<Result<meta::etcd::ViewSums>> ViewExchange::ask(io::NodeId peer, std::string question) {
+io::Task<Result<meta::ViewSums>> ViewExchange::ask(io::NodeId peer, std::string question) {
   auto call = peers_.call(std::move(peer), {.verb = "view.part", .arguments = std::move(question), .body = nullptr});
   HANSA_CO_TRY(const auto answer, co_await io::with_deadline(view_sums_deadline, std::move(call)));
   co_return decode_sums(answer.result);
@@ -237,7 +237,7 @@ io::Task<Result<void>> ViewExchange::compare() {
   HANSA_CO_TRY(const auto mine, co_await io::blocking(io::Pool::maintenance, std::move(work)));
   if (mine.head_version == 0) co_return Result<void>{};  // The view changed while it was read.
   const std::string question = encode_part_request({.part = {.after = part.after, .to = mine.last}, .sums = mine});
-  std::map<std::string, meta::etcd::ViewSums> theirs;
+  std::map<std::string, meta::ViewSums> theirs;
   for (const auto& member : members_.members()) {
     if (!member.alive || member.id == members_.self()) continue;
     auto sums = co_await ask(member.id, question);  // Errors are ignored, because liveness is monitored elsewhere.

@@ -56,7 +56,7 @@ class ViewCursor {
 class ViewExchange {
  public:
   ViewExchange(io::Disk& disk, io::Random& random, Logger& log, io::PeerNetwork& peers,
-               const cluster::Membership& members, meta::etcd::Store& store, std::string directory);
+               const cluster::Membership& members, meta::ReplicatedStore& store, std::string directory);
 
   void serve(cluster::PeerDispatch& dispatch);
   // Compares the view with the peers' periodically, until cancelled.
@@ -70,14 +70,14 @@ class ViewExchange {
   io::Task<Result<io::PeerResponse>> answer_copy();
   io::Task<Result<io::PeerResponse>> answer_part(io::PeerRequest request);
   io::Task<Result<void>> compare();
-  io::Task<Result<meta::etcd::ViewSums>> ask(io::NodeId peer, std::string question);
+  io::Task<Result<meta::ViewSums>> ask(io::NodeId peer, std::string question);
 
   io::Disk& disk_;
   io::Random& random_;
   Logger& log_;
   io::PeerNetwork& peers_;
   const cluster::Membership& members_;
-  meta::etcd::Store& store_;
+  meta::ReplicatedStore& store_;
   std::string directory_;
   std::atomic<std::size_t> copies_ = 0;
   std::atomic<std::uint64_t> differences_ = 0;
@@ -85,22 +85,22 @@ class ViewExchange {
 };
 
 // Convert checksums to and from the JSON of view.part. Decoding fails with ErrorCode::corrupt on malformed input.
-std::string encode_sums(const meta::etcd::ViewSums& sums);
-Result<meta::etcd::ViewSums> decode_sums(std::string_view text);
+std::string encode_sums(const meta::ViewSums& sums);
+Result<meta::ViewSums> decode_sums(std::string_view text);
 // A view.part request: a key range and the sender's checksums of it. Decoding fails with ErrorCode::invalid if it is
 // malformed or too long.
 struct ViewPartRequest {
   meta::sqlite::SumRange part;
-  meta::etcd::ViewSums sums;
+  meta::ViewSums sums;
 };
 std::string encode_part_request(const ViewPartRequest& question);
 Result<ViewPartRequest> decode_part_request(std::string_view text);
 // Returns the key prefixes in which two views differ. Returns none if they are at different versions and cannot be
 // compared.
-std::vector<std::string> differing(const meta::etcd::ViewSums& mine, const meta::etcd::ViewSums& theirs);
+std::vector<std::string> differing(const meta::ViewSums& mine, const meta::ViewSums& theirs);
 // Returns true if this member should reload its view, given the peers' checksums. On a tie the member with the lowest
 // id reloads first. The others reload if the previous comparison differed too (`differed_before`).
-bool should_reload(const std::string& self, const meta::etcd::ViewSums& mine,
-                   const std::map<std::string, meta::etcd::ViewSums>& theirs, bool differed_before);
+bool should_reload(const std::string& self, const meta::ViewSums& mine,
+                   const std::map<std::string, meta::ViewSums>& theirs, bool differed_before);
 
 }  // namespace hansa::node

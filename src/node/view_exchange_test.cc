@@ -9,7 +9,7 @@
 namespace hansa::node {
 namespace {
 
-using Sums = meta::etcd::ViewSums;
+using Sums = meta::ViewSums;
 
 Sums showing(const std::string& tags, std::uint64_t head = 7) {
   return {.head_version = head, .revision = 9, .last = {}, .sums = {{"manifest", "aa"}, {"tag", tags}}};

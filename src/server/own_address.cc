@@ -57,6 +57,14 @@ bool is_loopback_address(const std::string& address) {
   return address.starts_with("127.") || address == "::1";
 }
 
+bool is_wildcard(const std::string& address) {
+  return address.empty() || address == "0.0.0.0" || address == "::";
+}
+
+std::string with_brackets(const std::string& host) {
+  return host.contains(':') ? "[" + host + "]" : host;
+}
+
 std::string bare_host(const std::string& host) {
   return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
 }
@@ -65,7 +73,7 @@ std::optional<std::string> own_member_host(const config::Config& config, std::ui
                                            const NetworkFacts& network) {
   if (config.cluster.members.empty()) return std::nullopt;
   std::set<std::string> listening = network.interfaces;
-  if (const std::string& bound = config.http.address; bound != "0.0.0.0" && bound != "::") {
+  if (const std::string& bound = config.http.address; !is_wildcard(bound)) {
     const auto addresses = network.resolve(bound);
     listening = {addresses.begin(), addresses.end()};
   }
@@ -87,8 +95,7 @@ std::string machine_host(const NetworkFacts& network) {
     // An address with a zone is valid only on its link.
     if (address.empty() && !is_loopback_address(one) && !one.contains('%')) address = one;
   }
-  if (address.empty()) return "127.0.0.1";
-  return address.contains(':') ? "[" + address + "]" : address;
+  return address.empty() ? "127.0.0.1" : with_brackets(address);
 }
 
 }  // namespace
@@ -112,12 +119,12 @@ NetworkFacts network_facts() {
 OwnAddress own_address(const config::Config& config, std::uint16_t port, const NetworkFacts& network) {
   const config::Cluster& cluster = config.cluster;
   std::string host = cluster.peer.substr(0, cluster.peer.rfind(':'));
-  if (!cluster.separate_peer) host = own_member_host(config, port, network).value_or(host);
+  if (host.empty()) host = own_member_host(config, port, network).value_or("");
+  if (host.empty() && !is_wildcard(config.http.address)) host = with_brackets(config.http.address);
   if (host.empty()) host = machine_host(network);
   const std::string listener = host + ":" + std::to_string(port);
-  const bool has_url = !cluster.url.empty() && !cluster.url.ends_with(":0");
-  return {.url = has_url ? cluster.url : (config.http.tls ? "https://" : "http://") + listener,
-          .peer = cluster.separate_peer ? cluster.peer : listener};
+  return {.url = cluster.url.empty() ? (config.http.tls ? "https://" : "http://") + listener : cluster.url,
+          .peer = cluster.peer.empty() ? listener : cluster.peer};
 }
 
 }  // namespace hansa::server

@@ -24,8 +24,8 @@ struct OwnAddress {
   std::string peer;  // host:port
 };
 
-// The host is the first of these: cluster.node.peer, the entry of cluster.members that names this listener, the host
-// of cluster.node.url or http.address, the address of the default route, that of any interface, and loopback. `port` is
+// The host is the first of these: cluster.node.peer, the entry of cluster.members that names this listener,
+// http.address, the address of the default route, that of any interface, and loopback. `port` is
 // the one that the client listener has.
 OwnAddress own_address(const config::Config& config, std::uint16_t port, const NetworkFacts& network);
 

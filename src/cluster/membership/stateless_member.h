@@ -7,6 +7,7 @@
 // - It removes the last records of former nodes.
 //
 // Thread safety: use it on one executor. refused() may be called from any thread. The objects in Ports must outlive it.
+// Destroying it ends the lease, and with it the registration.
 #pragma once
 
 #include <atomic>
@@ -48,8 +49,6 @@ class StatelessMember {
   // Registers this node in place of any other with its peer address. Fails as catalog::plan_register() does.
   io::Task<Result<void>> start() { return register_node(catalog::SameAddress::replace); }
   void run(io::TaskScope& scope);
-  // Ends the lease, and with it the registration. Close the scope first.
-  void end() { lease_.reset(); }
   // Returns true while the node cannot register again because the other members have another secret.
   bool refused() const { return refused_; }
 

@@ -1,22 +1,21 @@
-#include "node/node.h"
+#include "node/disk_node.h"
 
 #include <algorithm>
 
+#include "catalog/records/bucket_cluster_record.h"
 #include "io/wait.h"
 #include "node/backup.h"
-#include "node/real_node.h"
 #include "node/view_exchange.h"
 #include "registry/plane/local_disk.h"
 
 namespace hansa::node {
 namespace {
 
-constexpr std::string_view software_version = "0.1.0";
 constexpr io::Duration alive_ttl = std::chrono::seconds(2);
 
 }  // namespace
 
-Result<void> RealNode::open_root() {
+Result<void> DiskNode::open_root() {
   HANSA_CHECK(directory_.lock());
   HANSA_TRY(auto known, read_identity(ports_.disk, options_.root));
   has_identity_ = known.has_value();
@@ -24,7 +23,7 @@ Result<void> RealNode::open_root() {
   return {};
 }
 
-Result<void> RealNode::open_metadata() {
+Result<void> DiskNode::open_metadata() {
   if (options_.cluster) return open_etcd_store();
   meta::sqlite::StoreOptions options;
   options.database.path = options_.root + "/hansa.db";
@@ -38,17 +37,10 @@ Result<void> RealNode::open_metadata() {
 }
 
 // Only opens the view. await_metadata() opens the catalog once the store is ready.
-Result<void> RealNode::open_etcd_store() {
-  const ClusterOptions& cluster = *options_.cluster;
+Result<void> DiskNode::open_etcd_store() {
   ViewExchange::remove_leftovers(ports_.disk, options_.root);
-  HANSA_ASSERT(ports_.peers != nullptr && ports_.channels, "a cluster member needs a peer network and etcd channels");
-  meta::etcd::StoreOptions options;
-  options.endpoints = cluster.endpoints;
-  options.prefix = cluster.prefix;
-  options.quota_bytes = cluster.quota;
-  options.view.path = options_.root + "/view.db";
-  options.own_thread = options_.own_metadata_thread;
-  options.history_bytes = options_.history_bytes;
+  HANSA_ASSERT(ports_.peers != nullptr, "a cluster member needs a peer network");
+  meta::etcd::StoreOptions options = etcd_options();
   options.members = [this] { return members_known_.load(); };
   view_fetch_ = std::make_unique<ViewFetch>(ports_.disk, ports_.log, *ports_.peers, ports_.peer_directory,
                                             identity_.node, options_.root);
@@ -60,45 +52,29 @@ Result<void> RealNode::open_etcd_store() {
   return {};
 }
 
-io::Task<Result<void>> RealNode::await_metadata() {
+io::Task<Result<void>> DiskNode::await_metadata() {
   if (!etcd_store_) co_return Result<void>{};
-  HANSA_CO_CHECK(co_await etcd_store_->ready());
-  catalog::Catalog::Read read = [store = etcd_store_.get()] { return store->read(); };
-  HANSA_CO_TRY(catalog_,
-               catalog::Catalog::open(*etcd_store_, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
+  HANSA_CO_CHECK(co_await open_catalog(*etcd_store_));
   if (options_.cluster->admit) HANSA_CO_CHECK(co_await options_.cluster->admit());
   co_return Result<void>{};
 }
 
-catalog::NodeRecord RealNode::self() const {
-  catalog::NodeRecord record;
+catalog::NodeRecord DiskNode::self() const {
+  catalog::NodeRecord record = node_record();
   record.disk = identity_.disk;
   record.boot = identity_.next;
-  record.version = software_version;
-  if (options_.cluster) {
-    record.addresses = {.client = options_.cluster->url, .peer = options_.cluster->peer};
-    record.settings = options_.cluster->rules;
-  }
   return record;
 }
 
-maintenance::Options RealNode::maintenance_options() const {
-  maintenance::Options options;
-  options.collect = options_.gc;
-  options.grace = options_.gc_delay;
-  options.interval = options_.gc_interval;
-  options.window = options_.gc_window;
-  options.untagged_grace = options_.untagged_grace;
-  options.retention = options_.retention;
-  options.scrub_interval = options_.scrub_interval;
-  // In a cluster, other members advance the GC clock while this one is down.
-  if (!options_.cluster) options.measured = std::chrono::milliseconds(identity_.measured_ms);
-  return options;
-}
-
 // Checks that the data directory and the catalog belong together, and sets identity_ to what this start will register.
-Result<void> RealNode::check_identity() {
+Result<void> DiskNode::check_identity() {
   HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(const auto on_bucket, view.mod_of(catalog::bucket_cluster_key));
+  if (on_bucket != 0) {
+    return make_error(ErrorCode::invalid, Subject::config,
+                      "the metadata belongs to a cluster that stores its blobs in a bucket; add its "
+                      "storage.storageDriver, or use another cluster.metadata.etcd.prefix");
+  }
   HANSA_TRY(const auto layout, view.layout());
   // A new catalog would reference none of the existing blobs, so garbage collection would delete them all.
   if (!layout && !identity_.boot.empty()) {
@@ -130,7 +106,7 @@ Result<void> RealNode::check_identity() {
   return {};
 }
 
-io::Task<Result<void>> RealNode::store_identity(std::int64_t measured_ms) {
+io::Task<Result<void>> DiskNode::store_identity(std::int64_t measured_ms) {
   auto check_directory = [this] { return directory_.check(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(check_directory)));
   Identity stored = identity_;
@@ -140,7 +116,7 @@ io::Task<Result<void>> RealNode::store_identity(std::int64_t measured_ms) {
 
 // Persists the sequence number before the watermark is published. A restored copy of the disk then has a lower number
 // than the cluster, which reveals it.
-io::Task<Result<std::uint64_t>> RealNode::next_watermark_number() {
+io::Task<Result<std::uint64_t>> DiskNode::next_watermark_number() {
   ++identity_.marks;
   HANSA_CO_CHECK(co_await store_identity(0));
   co_return identity_.marks;
@@ -148,7 +124,7 @@ io::Task<Result<std::uint64_t>> RealNode::next_watermark_number() {
 
 // Creates the catalog on the first start, and registers this start and this disk (H4). The node issues receipts only
 // afterwards.
-io::Task<Result<void>> RealNode::register_node() {
+io::Task<Result<void>> DiskNode::register_node() {
   HANSA_CO_CHECK(check_identity());
   // Resets the stored GC tick progress, so that it is not counted again after a crash.
   HANSA_CO_CHECK(co_await store_identity(0));
@@ -162,7 +138,7 @@ io::Task<Result<void>> RealNode::register_node() {
   co_return co_await store_identity(0);
 }
 
-io::Task<Result<void>> RealNode::submit_start() {
+io::Task<Result<void>> DiskNode::submit_start() {
   const io::Duration length = maintenance::tick_length(maintenance_options());
   catalog::Planner bootstrap = [id = identity_.node, record = self(), length](const catalog::Planning& planning) {
     return plan_bootstrap(planning, id, record, length);
@@ -190,7 +166,7 @@ io::Task<Result<void>> RealNode::submit_start() {
   co_return Result<void>{};
 }
 
-Result<void> RealNode::open_blobs() {
+Result<void> DiskNode::open_blobs() {
   blob::disk::DiskStoreOptions options;
   options.root = options_.root;
   options.node = identity_.node;
@@ -207,38 +183,20 @@ Result<void> RealNode::open_blobs() {
   };
   HANSA_TRY(blobs_,
             blob::disk::DiskBlobStore::open(ports_.disk, ports_.clock, ports_.random, ports_.log, std::move(options)));
-  counters_ = std::make_unique<maintenance::Counters>(maintenance::Counters::Ports{.store = store(),
-                                                                                   .catalog = *catalog_,
-                                                                                   .clock = ports_.clock,
-                                                                                   .log = ports_.log,
-                                                                                   .node = identity_.node,
-                                                                                   .boot = identity_.boot});
-  registry::RegistryOptions registry_options;
-  registry_options.pulls = counters_.get();
-  registry_options.recent_pulls = &recent_pulls_;
-  registry_options.secret = secret();
-  registry_options.upload_idle_ticks = registry::upload_idle_ticks_for(maintenance::tick_length(maintenance_options()));
-  registry_options.max_uploads = options_.max_uploads;
-  registry_options.max_uploads_per_client = options_.max_uploads_per_client;
-  registry_options.max_upload_bytes = options_.max_upload_bytes;
-  registry_options.max_upload_bytes_per_client = options_.max_upload_bytes_per_client;
-  registry_options.manifest_cache = options_.manifest_cache;
   std::optional<registry::ClusterDependencies> cluster;
   if (cluster_) {
     cluster_->attach_blobs(*blobs_, scope_);
-    registry_options.max_staleness = options_.cluster->max_staleness;
     cluster.emplace(cluster_->registry_parts());
     plane_ = cluster_->make_plane(*catalog_, *blobs_);
   } else {
     plane_ = std::make_unique<registry::LocalDisk>(*catalog_, *blobs_);
   }
-  registry_ = registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(registry_options),
-                                      std::move(cluster));
+  open_registry(identity_.node, identity_.boot, std::move(cluster));
   if (cluster_) cluster_->serve(*registry_);
   return {};
 }
 
-void RealNode::start_maintenance() {
+void DiskNode::start_maintenance() {
   maintenance::Ports ports{
       .store = store(),
       .catalog = *catalog_,
@@ -250,7 +208,10 @@ void RealNode::start_maintenance() {
       .may_sweep =
           [this] { return directory_.in_place() && (etcd_store_ == nullptr || etcd_store_->health().alarm.empty()); }};
   if (cluster_) cluster_->attach_maintenance(ports);
-  maintenance_ = std::make_unique<maintenance::Maintenance>(std::move(ports), maintenance_options());
+  maintenance::Options options = maintenance_options();
+  // In a cluster, other members advance the GC clock while this one is down.
+  if (!cluster_) options.measured = std::chrono::milliseconds(identity_.measured_ms);
+  maintenance_ = std::make_unique<maintenance::Maintenance>(std::move(ports), std::move(options));
   maintenance_->run(scope_);
   counters_->run(scope_);
   if (cluster_) cluster_->run(scope_);
@@ -262,7 +223,7 @@ void RealNode::start_maintenance() {
 
 // Verifies all blobs of an unrecognized disk. Until this is done the node claims no replicas, and a restart starts
 // over.
-io::Task<void> RealNode::check_files() {
+io::Task<void> DiskNode::check_files() {
   constexpr std::uint64_t rate = 200 * MiB;
   constexpr io::Duration pause = std::chrono::seconds(10);
   // Used when a scrub has finished but could not list some directories.
@@ -288,7 +249,7 @@ io::Task<void> RealNode::check_files() {
   }
 }
 
-io::Task<Result<void>> RealNode::open() {
+io::Task<Result<void>> DiskNode::open() {
   auto open_files = [this]() -> Result<void> {
     directory_.use_reserve();
     HANSA_CHECK(open_root());
@@ -302,27 +263,17 @@ io::Task<Result<void>> RealNode::open() {
   start_maintenance();
   if (check_files_) scope_.spawn("check", check_files());
   if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());
-  ready_ = true;
+  running_ = true;
   co_return Result<void>{};
 }
 
-io::Task<void> RealNode::stop() {
-  ready_ = false;
+io::Task<void> DiskNode::stop() {
+  running_ = false;
   // A clean shutdown writes and removes files by path. If the directory was replaced, the server exits here.
   auto check_directory = [this] { return directory_.in_place(); };
   co_await io::blocking(io::Pool::metadata, std::move(check_directory));
   if (cluster_) cluster_->end();
-  co_await scope_.close();
-  if (registry_) {
-    auto kept = co_await registry_->close_uploads();
-    if (!kept)
-      ports_.log.warn("failed to save empty upload sessions; their clients must restart them",
-                      {{"error", kept.error().message}});
-  }
-  if (counters_) {
-    auto put = co_await io::with_deadline(maintenance::last_flush_limit, counters_->last_flush());
-    if (!put) ports_.log.info("failed to save the latest pull counts", {{"error", put.error().message}});
-  }
+  co_await end_work();
   if (maintenance_) {
     const auto measured =
         std::chrono::duration_cast<std::chrono::milliseconds>(maintenance_->gc_clock().elapsed_in_tick());
@@ -331,11 +282,8 @@ io::Task<void> RealNode::stop() {
   }
   auto close = [this] {
     // Task leaderships and the liveness lease must be released while the store is still open.
-    maintenance_.reset();
+    close_registry();
     alive_.reset();
-    registry_.reset();
-    plane_.reset();
-    counters_.reset();
     cluster_.reset();
     blobs_.reset();
     catalog_.reset();
@@ -350,26 +298,21 @@ io::Task<void> RealNode::stop() {
   directory_.unlock();
 }
 
-io::Task<Result<std::uint64_t>> RealNode::back_up(std::string directory) {
+io::Task<Result<std::uint64_t>> DiskNode::back_up(std::string directory) {
   BackupParts parts{
       ports_.disk, ports_.log, options_.root, identity_, sqlite_store_.get(), *blobs_, maintenance_->collection_lock()};
   co_return co_await node::back_up(parts, std::move(directory));
 }
 
-io::Task<Result<std::string>> RealNode::cluster_operation(std::string verb, std::string id) {
+io::Task<Result<std::string>> DiskNode::cluster_operation(std::string verb, std::string id) {
+  if (verb == "checkpoint" || verb == "raise-format") {
+    co_return make_error(ErrorCode::unsupported, Subject::request,
+                         "this command applies only to nodes on a bucket, whose metadata is a commit log");
+  }
   if (cluster_) co_return co_await cluster_->operation(std::move(verb), std::move(id));
   co_return make_error(
       ErrorCode::unsupported, Subject::request,
       "this node is not part of a cluster; run `hansa cluster init` to create one with it as the first member");
-}
-
-io::Task<Result<std::unique_ptr<Node>>> Node::start(Ports ports, Options options) {
-  auto node = std::make_unique<RealNode>(ports, std::move(options));
-  if (auto opened = co_await node->open(); !opened) {
-    co_await node->stop();
-    co_return opened.error();
-  }
-  co_return std::unique_ptr<Node>(std::move(node));
 }
 
 }  // namespace hansa::node

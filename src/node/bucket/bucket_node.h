@@ -1,0 +1,66 @@
+// BucketNode is the stateless node: its blobs are in buckets, and its metadata is in a commit log or in etcd. See
+// docs/design/stateless-nodes.md. Private to this module. Startup and shutdown are in bucket_node.cc, and status reports
+// and commands are in bucket_node_admin.cc.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "adoption/adoption.h"
+#include "bucket/storage.h"
+#include "node/bucket/peer_group.h"
+#include "node/node_base.h"
+
+namespace hansa::node {
+
+class BucketNode final : public NodeBase {
+ public:
+  BucketNode(Ports ports, Options options) : NodeBase(std::move(ports), std::move(options)) {}
+
+  io::Task<Result<void>> open() override;
+  void begin_shutdown() override {
+    if (group_) group_->begin_shutdown();
+  }
+  io::Task<void> stop() override;
+  std::string secret() const override { return secret_; }
+  // An outage of the bucket does not end readiness. It affects all nodes alike, and they still serve cached pulls.
+  bool ready() const override { return running_ && (!group_ || group_->wants_clients()); }
+  io::Task<Result<std::uint64_t>> back_up(std::string directory) override;
+  meta::MetadataStore& metadata() override { return *store_; }
+  void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
+    if (etcd_store_ != nullptr) etcd_store_->set_endpoints(std::move(endpoints));
+  }
+  io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) override;
+
+ private:
+  const BucketOptions& bucket_options() const { return *options_.bucket; }
+  const std::string& cluster_id() const { return options_.cluster->cluster; }
+  void set_activity(std::string activity) const;
+  Result<void> open_store();
+  io::Task<Result<void>> open_cluster();
+  io::Task<void> open_storage();
+  adoption::Ports adoption_ports();
+  void create_maintenance();
+
+  Result<cluster::StatusInput> collect_status() override;
+  void add_status(Status& status) override;
+  void describe_metadata(cluster::StatusInput& input) const;
+  void describe_stores(cluster::StatusInput& input) const;
+  io::Task<Result<std::string>> member_operation(std::string verb, std::string member);
+  io::Task<Result<std::string>> log_operation(std::string verb);
+  io::Task<Result<std::string>> adoption_operation(std::string verb);
+
+  std::unique_ptr<io::DirectoryLock> lock_;
+  std::atomic<std::size_t> members_known_ = 1;
+  std::unique_ptr<meta::ReplicatedStore> store_;
+  meta::log::Store* log_store_ = nullptr;  // One of these two points to store_.
+  meta::etcd::Store* etcd_store_ = nullptr;
+  std::string secret_;
+  std::unique_ptr<PeerGroup> group_;  // Null unless BucketOptions::member is set.
+  std::unique_ptr<bucket::Storage> storage_;
+};
+
+}  // namespace hansa::node

@@ -1,0 +1,168 @@
+// Status reports and commands of a node on a bucket.
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <string_view>
+
+#include "cluster/status/status.h"
+#include "node/bucket/bucket_node.h"
+#include "node/bucket/descriptor.h"
+
+namespace hansa::node {
+namespace {
+
+// Operator input and the answers of providers may not be valid UTF-8.
+std::string lenient_json(const nlohmann::json& json) {
+  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+Error not_on_a_bucket(std::string_view advice) {
+  return make_error(ErrorCode::unsupported, Subject::request,
+                    "this command does not apply to nodes on a bucket: " + std::string(advice));
+}
+
+constexpr std::string_view backup_advice =
+    "their disks hold only caches. Back up the bucket. With a commit log, run `hansa cluster checkpoint` first; with "
+    "etcd, take a snapshot of etcd first";
+
+}  // namespace
+
+void BucketNode::add_status(Status& status) {
+  status.metadata = store_->health();
+  status.bucket = storage_->stats();
+  status.corrupt_blobs = status.bucket->damaged_objects;
+  if (log_store_ != nullptr) status.log = log_store_->status();
+  if (group_) group_->add_status(status);
+}
+
+void BucketNode::describe_metadata(cluster::StatusInput& input) const {
+  const meta::StoreHealth health = store_->health();
+  nlohmann::json json = {{"reachable", health.reachable},     {"applied", health.applied},
+                         {"target", health.target},           {"loading", health.loading},
+                         {"loaded_keys", health.loaded_keys}, {"alarm", health.alarm}};
+  if (log_store_ != nullptr) {
+    const meta::log::LogStatus log = log_store_->status();
+    json.update({{"kind", "log"},
+                 {"location", ports_.commit_log->location()},
+                 {"entry", log.entry},
+                 {"checkpoint", log.checkpoint},
+                 {"format", log.format},
+                 {"common_format", log.common_format}});
+  } else {
+    json.update({{"kind", "etcd"},
+                 {"version", health.version},
+                 {"db_size", health.db_size},
+                 {"out_of_space", health.out_of_space}});
+  }
+  input.metadata = lenient_json(json);
+  input.metadata_writable = health.reachable && !health.out_of_space;
+  if (!health.reachable) {
+    const std::string store = log_store_ != nullptr ? "the commit log at " + ports_.commit_log->location() : "etcd";
+    input.also_degraded.push_back("this node cannot use " + store + ", so pushes fail; cached pulls go on");
+  }
+  if (!health.alarm.empty()) {
+    input.also_degraded.push_back("the metadata store has an active alarm: " + health.alarm +
+                                  "; no content is deleted until `hansa cluster clear-alarm`");
+  }
+  if (health.out_of_space) {
+    input.also_degraded.emplace_back("the metadata store is nearly full, so pushes are rejected");
+  }
+}
+
+void BucketNode::describe_stores(cluster::StatusInput& input) const {
+  nlohmann::json stores = nlohmann::json::array();
+  for (const auto& [name, store] : bucket_options().stores) {
+    const std::string location = ports_.stores.at(name)->location("");
+    const std::string outage = store.outage ? store.outage() : std::string();
+    stores.push_back({{"name", name}, {"location", location}, {"reachable", outage.empty()}});
+    if (outage.empty()) continue;
+    if (name == default_store) input.bucket_writable = false;
+    input.also_degraded.push_back("requests to " + location + " fail: " + outage);
+  }
+  input.bucket = lenient_json({{"stores", std::move(stores)},
+                               {"cache_bytes", storage_->stats().cache_bytes},
+                               {"cache_limit", bucket_options().storage.cache.max_bytes}});
+}
+
+Result<cluster::StatusInput> BucketNode::collect_status() {
+  HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(auto input, cluster::status_input(view, cluster_id(), bucket_options().node));
+  describe_metadata(input);
+  describe_stores(input);
+  if (group_) group_->add_status(input);
+  if (const std::uint64_t missing = maintenance_->scrubber().missing_blobs(); missing > 0) {
+    input.also_degraded.push_back("the last scrub found " + std::to_string(missing) +
+                                  " referenced blobs missing; `hansa scrub` lists them");
+  }
+  return input;
+}
+
+io::Task<Result<std::uint64_t>> BucketNode::back_up(std::string) {
+  co_return not_on_a_bucket(backup_advice);
+}
+
+io::Task<Result<std::string>> BucketNode::member_operation(std::string verb, std::string member) {
+  // Stopping a node is safe during an outage too, so may-stop can use the view as it is.
+  const auto passed = co_await catalog_->barrier();
+  if (!passed && verb == "forget") co_return passed.error();
+  HANSA_CO_TRY(const auto input, collect_status());
+  HANSA_CO_TRY(const std::string id, input.names.resolve(member));
+  if (verb == "may-stop") {
+    const std::string& which = id.empty() ? input.self : id;
+    const cluster::MayStop answer = cluster::may_stop(which, input);
+    co_return lenient_json({{"id", which},
+                            {"name", input.names.of(which)},
+                            {"may_stop", answer.may},
+                            {"reason", input.names.in_text(answer.reason)}});
+  }
+  auto answer = co_await group_->forget(id);
+  if (answer) co_return input.names.in_text(*answer);
+  Error error = std::move(answer).error();
+  error.message = input.names.in_text(error.message);
+  co_return error;
+}
+
+io::Task<Result<std::string>> BucketNode::log_operation(std::string verb) {
+  if (log_store_ == nullptr) {
+    co_return make_error(ErrorCode::unsupported, Subject::request,
+                         "this cluster keeps its metadata in etcd and has no commit log");
+  }
+  if (verb == "checkpoint") {
+    HANSA_CO_TRY(const std::string name, co_await log_store_->checkpoint());
+    co_return "wrote the checkpoint " + name;
+  }
+  HANSA_CO_CHECK(co_await store_->barrier());
+  const std::string newest = std::to_string(meta::log::newest_format);
+  if (log_store_->status().format >= meta::log::newest_format) {
+    co_return "the commit log already has format " + newest + ", the newest of this version";
+  }
+  HANSA_CO_CHECK(co_await log_store_->raise_format(meta::log::newest_format));
+  co_return "raised the format of the commit log to " + newest + "; older versions of Hansa can no longer start";
+}
+
+io::Task<Result<std::string>> BucketNode::adoption_operation(std::string verb) {
+  auto work = verb == "adopt" ? adoption::adopt_changes(adoption_ports()) : adoption::remove_originals(adoption_ports());
+  HANSA_CO_TRY(const auto lines, co_await std::move(work));
+  std::string text;
+  for (const std::string& line : lines) text += (text.empty() ? "" : "\n") + line;
+  co_return text;
+}
+
+io::Task<Result<std::string>> BucketNode::cluster_operation(std::string verb, std::string id) {
+  if (verb == "clear-alarm") {
+    HANSA_CO_CHECK(co_await store_->clear_alarm());
+    co_return std::string(log_store_ != nullptr ? "cleared the alarm" : "cleared the alarm on this node");
+  }
+  if (verb == "checkpoint" || verb == "raise-format") co_return co_await log_operation(std::move(verb));
+  if (verb == "adopt" || verb == "remove-originals") co_return co_await adoption_operation(std::move(verb));
+  if (group_ && (verb == "may-stop" || verb == "forget")) {
+    co_return co_await member_operation(std::move(verb), std::move(id));
+  }
+  if (verb == "drain" || verb == "undrain") {
+    co_return not_on_a_bucket("they store no data. Stop a node with SIGTERM, and it leaves the cluster by itself");
+  }
+  if (verb == "token") co_return not_on_a_bucket("start the new node with the same configuration, and it joins");
+  if (verb == "backup") co_return not_on_a_bucket(backup_advice);
+  co_return make_error(ErrorCode::unsupported, Subject::request, "unknown cluster operation \"" + verb + "\"");
+}
+
+}  // namespace hansa::node

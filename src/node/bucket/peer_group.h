@@ -1,0 +1,81 @@
+// PeerGroup has the components with which a stateless node works with the others: its registration, heartbeats, the
+// peer verbs, the choice of the commit log's writer and the comparison of views. The node calls its methods in this
+// order:
+//
+//   open() -> join() ... stop_serving() -> close the scope -> destroy it
+//
+// Thread safety: use it on the node's executor. The const methods, begin_shutdown() and forget() may be called from
+// any executor.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/membership/member_watch.h"
+#include "cluster/membership/members.h"
+#include "cluster/membership/stateless_member.h"
+#include "cluster/status/health.h"
+#include "node/node.h"
+#include "node/traffic_watch.h"
+#include "node/view_exchange.h"
+#include "registry/service.h"
+
+namespace hansa::node {
+
+class PeerGroup {
+ public:
+  // All referenced objects must outlive the group.
+  struct Parts {
+    const Ports& ports;
+    const Options& options;
+    meta::ReplicatedStore& store;
+    meta::log::Store* log_store;  // The same store, or null if the metadata is in etcd.
+    catalog::Catalog& catalog;
+    std::atomic<std::size_t>& members_known;  // Updated by the group.
+  };
+  static Result<std::unique_ptr<PeerGroup>> open(Parts parts, catalog::NodeRecord record);
+
+  registry::ClusterDependencies registry_parts() const {
+    return {.peers = *parts_.ports.peers, .members = *members_, .heartbeats = heartbeats_};
+  }
+  // Serves the peer verbs, registers the node and starts the background tasks in `scope`.
+  io::Task<Result<void>> join(registry::RegistryService& registry, io::TaskScope& scope);
+  // See Node::begin_shutdown().
+  void begin_shutdown() { heartbeats_.begin_shutdown(); }
+  // Refuses further peer requests, and lets the commit log write without peers.
+  void stop_serving();
+  // Waits for the peer requests that are still running after stop_serving(), even if the task is cancelled.
+  io::Task<void> await_requests();
+
+  bool wants_clients() const { return !member_.refused(); }
+  void add_status(Status& status) const;
+  // Adds what heartbeats have shown about the members.
+  void add_status(cluster::StatusInput& input) const;
+  // Removes the registration of a member that does not respond.
+  io::Task<Result<std::string>> forget(std::string id);
+
+ private:
+  class RunningRequests;
+  PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, catalog::NodeRecord record);
+  void serve(registry::RegistryService& registry);
+  cluster::MemberLoad sample_load() const;
+  std::vector<io::NodeId> ranked_writers() const;
+  std::optional<std::string> address_of(const io::NodeId& id) const;
+  std::vector<cluster::TrafficHistory::Sample> traffic_of_others() const;
+  bool is_up(const io::NodeId& id) const;
+
+  const Parts parts_;
+  const std::unique_ptr<cluster::Members> members_;
+  cluster::HeartbeatMonitor heartbeats_;
+  cluster::MemberWatch watch_;
+  cluster::StatelessMember member_;
+  ViewExchange exchange_;
+  std::unique_ptr<TrafficWatch> traffic_;  // Null without Ports::traffic.
+  const std::shared_ptr<RunningRequests> requests_;
+  registry::RegistryService* registry_ = nullptr;
+};
+
+}  // namespace hansa::node

@@ -1,0 +1,138 @@
+#include "node/node_base.h"
+
+#include <string_view>
+
+#include "cluster/status/status.h"
+#include "io/wait.h"
+
+namespace hansa::node {
+namespace {
+
+constexpr std::string_view software_version = "0.1.0";
+
+}  // namespace
+
+catalog::NodeRecord NodeBase::node_record() const {
+  catalog::NodeRecord record;
+  record.version = software_version;
+  if (options_.cluster) {
+    record.addresses = {.client = options_.cluster->url, .peer = options_.cluster->peer};
+    record.settings = options_.cluster->rules;
+  }
+  return record;
+}
+
+maintenance::Options NodeBase::maintenance_options() const {
+  maintenance::Options options;
+  options.collect = options_.gc;
+  options.grace = options_.gc_delay;
+  options.interval = options_.gc_interval;
+  options.window = options_.gc_window;
+  options.untagged_grace = options_.untagged_grace;
+  options.retention = options_.retention;
+  options.scrub_interval = options_.scrub_interval;
+  if (options_.bucket) {
+    options.sub_paths = options_.bucket->sub_paths;
+    options.upload_lifetime = options_.bucket->upload_lifetime;
+    options.orphan_scan_interval = options_.bucket->orphan_scan_interval;
+  }
+  return options;
+}
+
+meta::etcd::StoreOptions NodeBase::etcd_options() const {
+  HANSA_ASSERT(ports_.channels != nullptr, "a node with its metadata in etcd needs channels");
+  meta::etcd::StoreOptions options;
+  options.endpoints = options_.cluster->endpoints;
+  options.prefix = options_.cluster->prefix;
+  options.quota_bytes = options_.cluster->quota;
+  options.view.path = options_.root + "/view.db";
+  options.own_thread = options_.own_metadata_thread;
+  options.history_bytes = options_.history_bytes;
+  return options;
+}
+
+io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
+  HANSA_CO_CHECK(co_await store.ready());
+  catalog::Catalog::Read read = [&store] { return store.read(); };
+  HANSA_CO_TRY(catalog_,
+               catalog::Catalog::open(store, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
+  co_return Result<void>{};
+}
+
+void NodeBase::open_registry(const std::string& id, const std::string& boot,
+                             std::optional<registry::ClusterDependencies> cluster) {
+  counters_ = std::make_unique<maintenance::Counters>(maintenance::Counters::Ports{
+      .store = metadata(), .catalog = *catalog_, .clock = ports_.clock, .log = ports_.log, .node = id, .boot = boot});
+  registry::RegistryOptions options;
+  options.pulls = counters_.get();
+  options.recent_pulls = &recent_pulls_;
+  options.secret = secret();
+  options.upload_idle_ticks = registry::upload_idle_ticks_for(maintenance::tick_length(maintenance_options()));
+  options.max_uploads = options_.max_uploads;
+  options.max_uploads_per_client = options_.max_uploads_per_client;
+  options.max_upload_bytes = options_.max_upload_bytes;
+  options.max_upload_bytes_per_client = options_.max_upload_bytes_per_client;
+  options.manifest_cache = options_.manifest_cache;
+  if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
+  registry_ =
+      registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(options), std::move(cluster));
+}
+
+io::Task<void> NodeBase::end_work() {
+  co_await scope_.close();
+  if (registry_) {
+    auto kept = co_await registry_->close_uploads();
+    if (!kept)
+      ports_.log.warn("failed to save empty upload sessions; their clients must restart them",
+                      {{"error", kept.error().message}});
+  }
+  if (counters_) {
+    auto put = co_await io::with_deadline(maintenance::last_flush_limit, counters_->last_flush());
+    if (!put) ports_.log.info("failed to save the latest pull counts", {{"error", put.error().message}});
+  }
+}
+
+void NodeBase::close_registry() {
+  maintenance_.reset();
+  registry_.reset();
+  plane_.reset();
+  counters_.reset();
+}
+
+io::Task<Result<std::string>> NodeBase::cluster_status() {
+  HANSA_CO_TRY(const auto input, collect_status());
+  co_return cluster::status_json(input);
+}
+
+HealthSummary NodeBase::health() {
+  const auto input = collect_status();
+  if (!input) return {};
+  return {.health = cluster::health_of(*input), .under_replicated_blobs = cluster::under_replicated_blobs(*input)};
+}
+
+Status NodeBase::status() {
+  Status status;
+  if (status.ready = ready(); !running_) return status;
+  status.uploads = registry_->open_uploads();
+  status.refused_uploads = registry_->refused_uploads();
+  status.swept_records = maintenance_->collector().swept_records();
+  status.swept_blobs = maintenance_->collector().swept_blobs();
+  status.expired_tags = maintenance_->retention().expired_tags();
+  status.missing_blobs = maintenance_->scrubber().missing_blobs();
+  status.scrubbed_bytes = maintenance_->scrubber().scrubbed_bytes();
+  status.since_scrub = maintenance_->scrubber().time_since_scrub();
+  add_status(status);
+  if (auto view = catalog_->snapshot()) {
+    if (auto totals = view->totals()) {
+      status.repositories = totals->repositories;
+      status.manifests = totals->manifests;
+    }
+  }
+  if (auto space = ports_.disk.space(options_.root)) {
+    status.disk_total = space->total;
+    status.disk_available = space->available;
+  }
+  return status;
+}
+
+}  // namespace hansa::node

@@ -1,0 +1,82 @@
+// NodeBase has the parts that every deployment shares: the catalog, the registry service, maintenance and pull counts.
+// A subclass provides the metadata store and the blob plane, and decides the order of startup and shutdown. Private to
+// this module.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "catalog/catalog.h"
+#include "io/scope.h"
+#include "maintenance/maintenance.h"
+#include "maintenance/stats/counters.h"
+#include "node/node.h"
+#include "registry/service.h"
+
+namespace hansa::node {
+
+class NodeBase : public Node {
+ public:
+  // Starts the node. stop() must be awaited even if this fails.
+  virtual io::Task<Result<void>> open() = 0;
+
+  registry::Registry& registry() override { return *registry_; }
+  catalog::Catalog& catalog() override { return *catalog_; }
+  io::Task<void> await_uploads(io::Duration limit) override { return registry_->await_uploads(limit); }
+  io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
+                                            std::uint64_t rate) override {
+    return maintenance_->scrubber().scrub(std::move(progress), rate);
+  }
+  io::Task<Result<void>> collect() override { return maintenance_->collector().collect(); }
+  io::Task<Result<void>> collect_dry_run(std::function<void(const std::string&)> report) override {
+    return maintenance_->collector().dry_run(std::move(report));
+  }
+  io::Task<Result<maintenance::RestoreReport>> undo_collection(
+      std::optional<oci::RepositoryName> only, std::function<void(const std::string&)> report) override {
+    return maintenance_->gc_restore().restore(std::move(only), std::move(report));
+  }
+  Status status() override;
+  io::Task<Result<std::string>> cluster_status() override;
+  HealthSummary health() override;
+
+ protected:
+  NodeBase(Ports ports, Options options)
+      : ports_(std::move(ports)), options_(std::move(options)), scope_(ports_.executor) {}
+
+  virtual Result<cluster::StatusInput> collect_status() = 0;
+  // Adds the figures that depend on the deployment. Called only while the node is running.
+  virtual void add_status(Status& status) = 0;
+
+  // Returns a registration with the version and, in a cluster, the addresses and the shared settings.
+  catalog::NodeRecord node_record() const;
+  maintenance::Options maintenance_options() const;
+  meta::etcd::StoreOptions etcd_options() const;
+  // Waits for the store and opens the catalog on it.
+  io::Task<Result<void>> open_catalog(meta::ReplicatedStore& store);
+  // Creates the pull counters and the registry on plane_. `boot` identifies this run of node `id`.
+  void open_registry(const std::string& id, const std::string& boot,
+                     std::optional<registry::ClusterDependencies> cluster);
+  // Ends the background tasks and saves what they leave. The stores must still be open.
+  io::Task<void> end_work();
+  // Destroys the registry and its jobs, which releases their leases. The stores must still be open.
+  void close_registry();
+
+  Ports ports_;
+  Options options_;
+  catalog::View view_;
+  // These depend on the subclass's stores, so its stop() must destroy them first.
+  std::unique_ptr<catalog::Catalog> catalog_;
+  std::unique_ptr<maintenance::Counters> counters_;
+  catalog::RecentPulls recent_pulls_;
+  std::unique_ptr<registry::BlobPlane> plane_;
+  std::unique_ptr<registry::RegistryService> registry_;
+  std::unique_ptr<maintenance::Maintenance> maintenance_;
+  io::TaskScope scope_;
+  std::atomic<bool> running_ = false;  // From the end of open() until stop().
+};
+
+}  // namespace hansa::node
