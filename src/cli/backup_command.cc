@@ -7,6 +7,7 @@
 #include "admin/admin_socket.h"
 #include "cli/command_parts.h"
 #include "cli/help.h"
+#include "server/data_directory.h"
 
 namespace hansa::cli {
 
@@ -24,13 +25,16 @@ int run_backup_command(const BackupArguments& arguments) {
   if (!config) return fail(config.error());
   std::string directory = std::filesystem::absolute(arguments.directory).lexically_normal().string();
   while (directory.size() > 1 && directory.ends_with('/')) directory.pop_back();
-  const auto answer = admin::request_answer(config->storage.root, "backup " + directory);
+  const auto answer = admin::request_answer(server::node_directory(*config), "backup " + directory);
   if (answer) {
     std::printf("%s\n", answer->c_str());
     return 0;
   }
   Error error = answer.error();
-  if (error.code == ErrorCode::not_found) error.message += ". To back up a stopped registry, copy its data directory";
+  if (error.code == ErrorCode::not_found) {
+    error.message += config->storage.bucket ? ". To back up this registry, copy its bucket"
+                                            : ". To back up a stopped registry, copy its data directory";
+  }
   return fail(error);
 }
 

@@ -12,7 +12,9 @@
 #include "cli/command_parts.h"
 #include "cli/help.h"
 #include "cli/mirrors.h"
+#include "cli/offline_node.h"
 #include "io/asio/posix_disk.h"
+#include "server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
@@ -25,7 +27,14 @@ Result<config::Config> target(const ClusterArguments& arguments) {
   if (!arguments.config.empty()) {
     return make_error(ErrorCode::invalid, "give either a configuration file or --root, not both");
   }
-  return built_in_at(arguments.root);
+  std::vector<std::string> running = server::bucket_directories(arguments.root);
+  std::erase_if(running, [](const std::string& directory) {
+    std::error_code ignored;
+    return !std::filesystem::exists(directory + "/" + std::string(admin::socket_name), ignored);
+  });
+  if (running.size() < 2) return built_in_at(running.empty() ? arguments.root : running.front());
+  return make_error(ErrorCode::invalid, "several nodes use " + arguments.root +
+                                            "; give the configuration file of one, or --root " + running.front());
 }
 
 std::string text(const nlohmann::json& json, const char* name) {
@@ -118,8 +127,27 @@ std::string voter_role(const nlohmann::json& voter) {
   return voter.value("leader", false) ? "voter (leader)" : "voter";
 }
 
-void print_status(const nlohmann::json& status) {
-  std::printf("%s\n\n", headline(status).c_str());
+void print_stateless_members(const nlohmann::json& status) {
+  std::vector<std::vector<std::string>> rows{{"MEMBER", "ID", "ALIVE", "UPLOADS", "DISK FREE", "VERSION", "URL"}};
+  for (const auto& member : status.value("members", nlohmann::json::array())) {
+    const bool alive = member.value("alive", false);
+    rows.push_back({member_name(status, text(member, "id")), text(member, "id"), yes_no(member, "alive"),
+                    alive ? text(member, "uploads") : "unknown", alive ? percent_free(member) : "unknown",
+                    text(member, "version"), text(member, "url")});
+  }
+  print_table(rows);
+  const auto bucket = status.value("bucket", nlohmann::json::object());
+  std::printf("\n");
+  for (const auto& store : bucket.value("stores", nlohmann::json::array())) {
+    std::printf("store %s: %s, %s\n", text(store, "name").c_str(), text(store, "location").c_str(),
+                store.value("reachable", false) ? "reachable" : "NOT reachable");
+  }
+  constexpr double megabyte = 1e6;
+  std::printf("cache: %.1f of %.1f MB on this node\n", bucket.value("cache_bytes", 0.0) / megabyte,
+              bucket.value("cache_limit", 0.0) / megabyte);
+}
+
+void print_storing_members(const nlohmann::json& status) {
   std::vector<std::vector<std::string>> rows{
       {"MEMBER", "ID", "STATE", "ALIVE", "STORES BLOBS", "DISK FREE", "MISSING BLOBS", "VERSION", "URL"}};
   for (const auto& member : status.value("members", nlohmann::json::array())) {
@@ -129,15 +157,30 @@ void print_status(const nlohmann::json& status) {
                     alive ? missing_text(member) : "unknown", text(member, "version"), text(member, "url")});
   }
   print_table(rows);
+}
+
+void print_status(const nlohmann::json& status) {
+  std::printf("%s\n\n", headline(status).c_str());
+  if (status.contains("bucket")) {
+    print_stateless_members(status);
+  } else {
+    print_storing_members(status);
+  }
   if (status.contains("metadata") && status["metadata"].contains("reachable")) {  // Absent on a single node.
     const auto& metadata = status["metadata"];
-    std::printf("\nmetadata: etcd %s, %s; this node has applied revision %s of %s\n", text(metadata, "version").c_str(),
+    const bool log = text(metadata, "kind") == "log";
+    const std::string store = log ? "commit log at " + text(metadata, "location") : "etcd " + text(metadata, "version");
+    std::printf("\nmetadata: %s, %s; this node has applied revision %s of %s\n", store.c_str(),
                 metadata.value("reachable", false) ? "reachable" : "NOT reachable", text(metadata, "applied").c_str(),
                 text(metadata, "target").c_str());
+    if (log) {
+      std::printf("log: entry %s, format %s; newest checkpoint: %s\n", text(metadata, "entry").c_str(),
+                  text(metadata, "format").c_str(), text(metadata, "checkpoint").c_str());
+    }
     if (text(metadata, "alarm") != "-") std::printf("ALARM: %s\n", text(metadata, "alarm").c_str());
   }
   if (status.contains("voters") && status["voters"].contains("members")) {
-    rows = {{"MEMBER", "ETCD ID", "RESPONDS", "ROLE"}};
+    std::vector<std::vector<std::string>> rows{{"MEMBER", "ETCD ID", "RESPONDS", "ROLE"}};
     for (const auto& voter : status["voters"].value("members", nlohmann::json::array())) {
       rows.push_back({member_name(status, voter.value("node", "")), text(voter, "member"), yes_no(voter, "answers"),
                       voter_role(voter)});
@@ -160,7 +203,7 @@ void print_status(const nlohmann::json& status) {
 }
 
 int show_status(const ClusterArguments& arguments, const config::Config& config) {
-  const auto answer = admin::request_answer(config.storage.root, "cluster status");
+  const auto answer = admin::request_answer(server::node_directory(config), "cluster status");
   if (!answer && answer.error().code == ErrorCode::unavailable) {  // The server is starting.
     const std::string& reason = answer.error().message;
     const nlohmann::json starting = {
@@ -181,7 +224,7 @@ int show_status(const ClusterArguments& arguments, const config::Config& config)
 }
 
 int show_answer(const config::Config& config, const std::string& command) {
-  const auto answer = admin::request_answer(config.storage.root, command);
+  const auto answer = admin::request_answer(server::node_directory(config), command);
   if (!answer) return fail(answer.error());
   std::printf("%s\n", answer->c_str());
   return 0;
@@ -189,7 +232,7 @@ int show_answer(const config::Config& config, const std::string& command) {
 
 // Returns exit code 0 if the member may stop. Otherwise prints the reason and returns 1.
 int show_may_stop(const ClusterArguments& arguments, const config::Config& config) {
-  const auto answer = admin::request_answer(config.storage.root, "cluster may-stop " + arguments.member);
+  const auto answer = admin::request_answer(server::node_directory(config), "cluster may-stop " + arguments.member);
   if (!answer) return fail(answer.error());
   const auto json = nlohmann::json::parse(*answer, nullptr, false);
   const bool may = json.is_object() && json.value("may_stop", false);
@@ -229,10 +272,27 @@ int run_init(const ClusterArguments& arguments, const config::Config& config) {
   return 0;
 }
 
+// Runs init, restore or recover on a bucket.
+int run_on_bucket(const ClusterArguments& arguments, const config::Config& config) {
+  if (arguments.init->parsed()) {
+    return fail(make_error(ErrorCode::unsupported,
+                           "a cluster on a bucket needs no init; run hansa serve with this file on each machine"));
+  }
+  if (arguments.recover->parsed()) {
+    return fail(make_error(ErrorCode::unsupported,
+                           "a cluster on a bucket has no quorum to lose; start new nodes with this file. If its "
+                           "commit log is damaged, run hansa cluster restore latest CONFIG"));
+  }
+  const auto clock = io::asio::real_clock();
+  const auto log = quiet_log(*clock);
+  if (!log) return fail(log.error());
+  return print_notes(OfflineNode(config, **log).restore_log(arguments.file));
+}
+
 int show_mirrors(const ClusterArguments& arguments, const config::Config& config) {
   const auto format = parse_mirror_format(arguments.format);
   if (!format) return fail(format.error());
-  const auto status = admin::request_answer(config.storage.root, "cluster status");
+  const auto status = admin::request_answer(server::node_directory(config), "cluster status");
   if (!status) return fail(status.error());
   const auto addresses = mirror_addresses(*status, arguments.client);
   if (!addresses) return fail(addresses.error());
@@ -268,13 +328,16 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.backup = add("backup", "Write a backup of the cluster's metadata to a file", cluster_backup_help);
   out.restore = add("restore", "Create a new cluster on this machine from a metadata backup", restore_help);
   out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
+  out.checkpoint = add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
+  out.raise_format = add("raise-format", "Switch the commit log to this version's newest format", raise_format_help);
   for (auto* command : {out.init, out.status, out.may_stop}) command->add_flag("--json", out.json, "Print JSON");
-  for (auto* command : {out.backup, out.restore}) command->add_option("FILE", out.file, "Backup file")->required();
+  out.backup->add_option("FILE", out.file, "Backup file")->required();
+  out.restore->add_option("FILE", out.file, "Backup file; on a bucket, a checkpoint's name or \"latest\"")->required();
   for (auto* command : {out.drain, out.undrain, out.forget})
     command->add_option("MEMBER", out.member, "Name or id of the member, as in `hansa cluster status`")->required();
   out.may_stop->add_option("MEMBER", out.member, "Name or id of the member (default: this member)");
   for (auto* command : {out.may_stop, out.init, out.status, out.drain, out.undrain, out.forget, out.token,
-                        out.clear_alarm, out.backup, out.restore, out.recover})
+                        out.clear_alarm, out.backup, out.restore, out.recover, out.checkpoint, out.raise_format})
     config(command);
   out.mirrors = app.add_subcommand("mirrors", "Print a client configuration that lists all members as mirrors");
   out.mirrors->footer(mirrors_help);
@@ -295,6 +358,10 @@ int run_cluster_command(ClusterArguments arguments) {
   const auto config = target(arguments);
   if (!config) return fail(config.error());
   if (arguments.mirrors->parsed()) return show_mirrors(arguments, *config);
+  const bool offline = arguments.init->parsed() || arguments.restore->parsed() || arguments.recover->parsed();
+  if (offline && config->storage.bucket) return run_on_bucket(arguments, *config);
+  if (arguments.checkpoint->parsed()) return show_answer(*config, "cluster checkpoint");
+  if (arguments.raise_format->parsed()) return show_answer(*config, "cluster raise-format");
   if (arguments.init->parsed()) return run_init(arguments, *config);
   if (arguments.restore->parsed()) return print_notes(restore_cluster(*config, absolute(arguments.file)));
   if (arguments.recover->parsed()) return print_notes(recover_cluster(*config));

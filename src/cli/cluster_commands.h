@@ -22,11 +22,13 @@ struct ClusterArguments {
   CLI::App* backup = nullptr;
   CLI::App* restore = nullptr;
   CLI::App* recover = nullptr;
+  CLI::App* checkpoint = nullptr;
+  CLI::App* raise_format = nullptr;
   CLI::App* mirrors = nullptr;
   std::string config;
   std::string root;
   std::string member;
-  std::string file;  // Backup file.
+  std::string file;  // Backup file, or the name of a checkpoint.
   bool json = false;
   std::string format;  // For mirrors: "containerd" or "podman".
   std::string name;    // For mirrors: the registry name in image references.

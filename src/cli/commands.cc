@@ -15,6 +15,7 @@
 #include "cli/gc_command.h"
 #include "cli/healthcheck_command.h"
 #include "cli/help.h"
+#include "cli/offline_node.h"
 #include "config/check.h"
 #include "config/key_table.h"
 #include "importer/archive.h"
@@ -22,7 +23,6 @@
 #include "importer/originals.h"
 #include "io/asio/event_loops.h"
 #include "io/asio/posix_disk.h"
-#include "pki/cluster_directory.h"
 #include "server/application.h"
 #include "server/auth_settings.h"
 #include "server/data_directory.h"
@@ -48,7 +48,7 @@ void announce(const server::Application& application) {
 // Returns the URL at which a browser finds this node's cluster page.
 std::string cluster_page_url(const server::Application& application) {
   const auto& config = application.config();
-  std::string base = config.cluster.configured ? config.cluster.url : config.http.external_url;
+  std::string base = config.cluster.configured && !config.cluster.url.empty() ? config.cluster.url : config.http.external_url;
   while (base.ends_with('/')) base.pop_back();
   if (!base.empty()) return base + "/cluster";
   std::string host = config.http.address;
@@ -97,7 +97,7 @@ int serve(const std::string& file, const std::string& join) {
                            {"status_page", cluster_page_url(application)}});
   application.run();
   application.stop();
-  return 0;
+  return application.failed() ? failed : 0;
 }
 
 int verify(const std::string& file) {
@@ -119,62 +119,14 @@ int verify(const std::string& file) {
   return 0;
 }
 
-// Offline commands cannot work on a cluster member, because its metadata is available only while it runs.
-Result<void> check_not_member(io::Disk& disk, const config::Config& config) {
-  HANSA_TRY(const auto directory, pki::read_cluster_directory(disk, config.storage.root));
-  if (!directory && !config.cluster.etcd) return {};
-  return make_error(
-      ErrorCode::unsupported,
-      "this command needs a running server on a cluster member: start hansa serve. The server imports the OCI layouts "
-      "in its data directory and handles hansa scrub. To add images from elsewhere, push them (skopeo sync)");
+// Starts the node, and says where in the error message.
+Result<void> start_offline(OfflineNode& offline, const config::Config& config) {
+  auto started = offline.start();
+  if (started || config.storage.bucket) return started;
+  Error error = std::move(started).error();
+  if (error.code == ErrorCode::conflict) error.message += "; stop the server that uses this directory first";
+  return std::move(error).with_context("failed to open the data directory " + config.storage.root);
 }
-
-// A node without a listener, for commands that work on a data directory while no server runs.
-class OfflineNode {
- public:
-  explicit OfflineNode(server::ServerLog& log)
-      : clock_(io::asio::real_clock()),
-        random_(io::asio::real_random()),
-        disk_(io::asio::posix_disk()),
-        loops_(1),
-        log_(log) {}
-  ~OfflineNode() {
-    if (node_) io::asio::run_and_wait(executor(), stop(node_.get()));
-    loops_.stop();
-  }
-  OfflineNode(const OfflineNode&) = delete;
-  OfflineNode& operator=(const OfflineNode&) = delete;
-
-  Result<void> start(const config::Config& config) {
-    node::Options options = server::node_options(config);
-    HANSA_CHECK(server::check_not_root(options.root));
-    HANSA_CHECK(server::check_reserved_names(options.root));
-    HANSA_CHECK(check_not_member(*disk_, config));
-    options.gc = false;
-    options.scrub_interval = {};
-    Result<std::unique_ptr<node::Node>> started = make_error(ErrorCode::internal, "the node did not start");
-    const node::Ports ports{.disk = *disk_, .clock = *clock_, .random = *random_, .executor = executor(), .log = log_};
-    io::asio::run_and_wait(executor(), start_into(ports, std::move(options), &started));
-    if (!started) return std::move(started).error();
-    node_ = std::move(*started);
-    return {};
-  }
-  io::Executor& executor() { return loops_.executor(0); }
-  node::Node& node() { return *node_; }
-
- private:
-  static io::Task<void> start_into(node::Ports ports, node::Options options, Result<std::unique_ptr<node::Node>>* out) {
-    *out = co_await node::Node::start(ports, std::move(options));
-  }
-  static io::Task<void> stop(node::Node* node) { co_await node->stop(); }
-
-  std::unique_ptr<io::Clock> clock_;
-  std::unique_ptr<io::Random> random_;
-  std::unique_ptr<io::Disk> disk_;
-  io::asio::EventLoops loops_;
-  server::ServerLog& log_;
-  std::unique_ptr<node::Node> node_;
-};
 
 io::Task<void> scrub_into(node::Node* node, std::uint64_t rate, Result<blob::ScrubReport>* out) {
   *out = co_await node->scrub(nullptr, rate);
@@ -185,17 +137,22 @@ struct ScrubFindings {
   std::size_t unreadable = 0;
   std::uint64_t missing = 0;
   std::uint64_t unlisted = 0;
+  bool on_bucket = false;
 };
 
 int print_scrub(std::uint64_t checked, std::uint64_t bytes, const ScrubFindings& found) {
   std::printf("%llu blobs checked (%llu bytes), %zu corrupt\n", static_cast<unsigned long long>(checked),
               static_cast<unsigned long long>(bytes), found.corrupt);
-  if (found.corrupt > 0) {
+  if (found.corrupt > 0 && found.on_bucket) {
+    std::printf("the corrupt blobs are marked as damaged and are not served; push them again to repair them\n");
+  } else if (found.corrupt > 0) {
     std::printf(
         "the corrupt blobs were moved to the \"quarantine\" directory and are not served; push them again to repair "
         "them\n");
   }
-  if (found.unreadable > 0) {
+  if (found.unreadable > 0 && found.on_bucket) {
+    std::printf("%zu blobs could not be read from the bucket; the log has the provider's answers\n", found.unreadable);
+  } else if (found.unreadable > 0) {
     std::printf("%zu blobs are unreadable because of disk errors; check the disk and replace it\n", found.unreadable);
   }
   if (found.missing > 0) {
@@ -211,10 +168,8 @@ int print_scrub(std::uint64_t checked, std::uint64_t bytes, const ScrubFindings&
 }
 
 int scrub_offline(const config::Config& config, std::uint64_t rate, server::ServerLog& log) {
-  OfflineNode offline(log);
-  if (const auto started = offline.start(config); !started) {
-    return fail(Error(started.error()).with_context("failed to open the data directory " + config.storage.root));
-  }
+  OfflineNode offline(config, log);
+  if (const auto started = start_offline(offline, config); !started) return fail(started.error());
   Result<blob::ScrubReport> report = make_error(ErrorCode::internal, "the scrub did not run");
   io::asio::run_and_wait(offline.executor(), scrub_into(&offline.node(), rate, &report));
   if (!report) return fail(report.error());
@@ -225,7 +180,7 @@ int scrub_offline(const config::Config& config, std::uint64_t rate, server::Serv
                      {.corrupt = report->corrupt.size(),
                       .unreadable = report->unreadable.size(),
                       .missing = report->missing,
-                      .unlisted = report->unlisted});
+                      .unlisted = report->unlisted, .on_bucket = config.storage.bucket.has_value()});
 }
 
 // Prints the server's scrub response (see admin/admin_socket.h) and derives the exit code.
@@ -270,14 +225,15 @@ int scrub(const std::string& file, std::uint64_t rate) {
   const auto config = load_or_default(file);
   if (!config) return fail(config.error());
   std::error_code ignored;
-  if (!std::filesystem::is_directory(config->storage.root, ignored)) {
+  if (!config->storage.bucket && !std::filesystem::is_directory(config->storage.root, ignored)) {
     return fail(make_error(ErrorCode::not_found, config->storage.root + ": no such directory; nothing to check"));
   }
   ScrubLines lines;
+  lines.found.on_bucket = config->storage.bucket.has_value();
   // Omit a zero rate, because older servers know the command only without one.
   const std::string command = rate == 0 ? "scrub" : "scrub " + std::to_string(rate);
   const auto asked =
-      admin::send_command(config->storage.root, command, [&lines](std::string_view line) { lines.handle_line(line); });
+      admin::send_command(server::node_directory(*config), command, [&lines](std::string_view line) { lines.handle_line(line); });
   if (asked && lines.done) return lines.code;
   if (asked) return fail(make_error(ErrorCode::disconnected, "the server stopped before the scrub finished"));
   if (asked.error().code != ErrorCode::not_found) return fail(asked.error());
@@ -305,9 +261,36 @@ Result<config::Config> import_target(const ImportArguments& arguments) {
   return built_in_at(arguments.root);
 }
 
+// Runs "adopt" or "remove-originals" on the repositories that zot left in a bucket.
+int adoption_command(const config::Config& config, const std::string& verb) {
+  const auto clock = io::asio::real_clock();
+  const auto log = quiet_log(*clock);
+  if (!log) return fail(log.error());
+  OfflineNode offline(config, **log);
+  if (const auto started = offline.start(); !started) return fail(started.error());
+  const auto answer = offline.run_operation(verb);
+  if (!answer) return fail(answer.error());
+  std::printf("%s\n", answer->c_str());
+  return 0;
+}
+
+bool names_a_configuration(const ImportArguments& arguments) {
+  const std::string extension = std::filesystem::path(arguments.source).extension();
+  return arguments.config.empty() && arguments.root.empty() &&
+         (extension == ".json" || extension == ".yaml" || extension == ".yml");
+}
+
+int adopt_changes_command(const std::string& file) {
+  const auto config = config::load(file);
+  if (!config) return fail(config.error());
+  if (config->storage.bucket) return adoption_command(*config, "adopt");
+  return fail(make_error(ErrorCode::invalid, "the source is missing; usage: hansa import SOURCE " + file));
+}
+
 int remove_originals_command(const std::string& file) {
   const auto config = config::load(file);
   if (!config) return fail(config.error());
+  if (config->storage.bucket) return adoption_command(*config, "remove-originals");
   const std::string& root = config->storage.root;
   if (const auto refused = server::check_not_root(root); !refused) return fail(refused.error());
   const auto removed = importer::remove_originals(*io::asio::posix_disk(), root);
@@ -320,6 +303,7 @@ int remove_originals_command(const std::string& file) {
 
 int import_command(const ImportArguments& arguments) {
   if (arguments.remove_originals) return remove_originals_command(arguments.source);
+  if (names_a_configuration(arguments)) return adopt_changes_command(arguments.source);
   const auto config = import_target(arguments);
   if (!config) return fail(config.error());
   std::string source = std::filesystem::absolute(arguments.source).lexically_normal().string();
@@ -327,22 +311,19 @@ int import_command(const ImportArguments& arguments) {
   const auto clock = io::asio::real_clock();
   const auto log = quiet_log(*clock);
   if (!log) return fail(log.error());
-  OfflineNode offline(**log);
-  if (auto started = offline.start(*config); !started) {
-    Error error = std::move(started).error();
-    if (error.code == ErrorCode::conflict) error.message += "; stop the server that uses this directory first";
-    return fail(std::move(error).with_context("failed to open the data directory " + config->storage.root));
-  }
-  const bool in_place = source == config->storage.root;
+  OfflineNode offline(*config, **log);
+  if (const auto started = start_offline(offline, *config); !started) return fail(started.error());
+  const bool on_bucket = config->storage.bucket.has_value();
+  const bool in_place = source == config->storage.root && !on_bucket;
   importer::ImportOptions options{.source = source,
                                   .repository = arguments.repository,
-                                  .copy = arguments.copy,
+                                  .copy = arguments.copy || on_bucket,
                                   .overwrite = arguments.overwrite,
                                   .in_place = in_place};
   std::optional<importer::UnpackedArchive> archive;
   if (std::error_code ignored; std::filesystem::is_regular_file(source, ignored)) {
     std::fprintf(stderr, "hansa: unpacking %s\n", source.c_str());
-    if (auto unpacked = archive.emplace(config->storage.root).unpack(source); !unpacked) return fail(unpacked.error());
+    if (auto unpacked = archive.emplace(offline.directory()).unpack(source); !unpacked) return fail(unpacked.error());
     const std::string name = std::filesystem::path(source).filename();
     if (options.repository.empty()) options.repository = name.substr(0, name.find(".tar"));
     options.source = archive->directory();

@@ -6,6 +6,7 @@
 #include "admin/admin_socket.h"
 #include "cli/command_parts.h"
 #include "cli/help.h"
+#include "server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
@@ -60,7 +61,7 @@ int run_gc_command(const GcArguments& arguments) {
   const auto config = load_or_default(arguments.config);
   if (!config) return fail(config.error());
   GcLines lines;
-  const auto asked = admin::send_command(config->storage.root, request_of(arguments),
+  const auto asked = admin::send_command(server::node_directory(*config), request_of(arguments),
                                          [&lines](std::string_view line) { lines.handle_line(line); });
   if (asked && lines.done) return lines.code;
   if (asked) return fail(make_error(ErrorCode::disconnected, "the server stopped before garbage collection finished"));

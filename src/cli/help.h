@@ -62,6 +62,9 @@ inline constexpr const char* import_help =
     R"(Stop both the source and the destination registry first. Blobs are verified and hard-linked,
 and the originals are not changed.
 
+If the destination is on a bucket, its nodes may keep running and blobs are uploaded. With only the
+configuration file, the command adopts what zot has changed in that bucket since the first start.
+
 Examples:
   hansa import /var/lib/zot config.json
   hansa import ./image --root /var/lib/hansa --name team/app
@@ -78,7 +81,8 @@ Examples:
 
 inline constexpr const char* cluster_help =
     R"(Run these commands on a member. init, restore and recover need its server to be stopped.
-The others need it to be running.
+The others need it to be running. Nodes on a bucket need no init or join URL: start each with the
+same configuration.
 
 Example: create a cluster
   hansa cluster init config.json       On the first machine; prints the join URL
@@ -101,6 +105,7 @@ down (pushes fail). The exit code is 0, 3 or 4 accordingly, and 1 if no server i
 The first table lists the members. STORES BLOBS shows whether a member is assigned replicas
 of blobs, and MISSING BLOBS shows what it still has to fetch. The second table lists the members
 that run etcd. Each problem is printed as a line that starts with "degraded:".
+For nodes on a bucket, the stores, the cache and the commit log follow the members instead.
 
 Examples:
   hansa cluster status config.json
@@ -155,8 +160,26 @@ inline constexpr const char* restore_help =
     R"(Run this on one machine while its server is stopped, then follow the printed instructions.
 The backup contains only metadata, so the blobs must come from the members' disks or from a copy.
 
+On a bucket, stop all nodes and name a checkpoint. The commit log continues from that checkpoint
+and from the entries that still follow it.
+
+Examples:
+  hansa cluster restore /backup/metadata.db config.json
+  hansa cluster restore latest config.json)";
+
+inline constexpr const char* checkpoint_help =
+    R"(Applies to nodes on a bucket, which also write checkpoints by themselves. Run it before you copy
+the bucket, so that the copy has recent metadata even if the log is in DynamoDB.
+
 Example:
-  hansa cluster restore /backup/metadata.db config.json)";
+  hansa cluster checkpoint config.json)";
+
+inline constexpr const char* raise_format_help =
+    R"(Applies to nodes on a bucket. After an upgrade the commit log keeps its format, so that you can go
+back to the previous version. Run this once all nodes are upgraded. It cannot be undone.
+
+Example:
+  hansa cluster raise-format config.json)";
 
 inline constexpr const char* recover_help =
     R"(Creates a new cluster from this machine's etcd data. Use it only if the other voters will never

@@ -20,7 +20,9 @@
 #include "io/asio/scheduling.h"
 #include "node/reserve.h"
 #include "server/auth_settings.h"
+#include "server/bucket_bootstrap.h"
 #include "server/close_scope.h"
+#include "server/cluster_bootstrap.h"
 #include "server/data_directory.h"
 #include "server/node_numbers.h"
 #include "server/service_manager.h"
@@ -35,6 +37,8 @@ using namespace std::chrono_literals;
 
 constexpr io::Duration settle_time = 150ms;  // Delay between the first file change and the reload.
 constexpr io::Duration poll_interval = 1s;   // Interval of polling for changes that inotify does not report.
+// How long a stateless node waits for its uploads after the stop delay. Kubernetes kills it after 30 s by default.
+constexpr io::Duration max_upload_wait = 15s;
 
 sigset_t handled_signals() {
   sigset_t set;
@@ -64,6 +68,13 @@ io::Task<void> stop_node(node::Node* node) {
   co_await node->stop();
 }
 
+// The node is starting, or its peers have their own port.
+io::Task<http::Response> refuse_peer_request() {
+  http::Response response;
+  response.status = 404;
+  co_return response;
+}
+
 // Adds advice for the operator to a startup error, which by itself only names a file.
 Error explain_start(Error error, const std::string& root) {
   std::string advice;
@@ -84,15 +95,14 @@ bool needs_restart(const config::Config& a, const config::Config& b) {
   const auto tls = [](const config::Config& c) { return c.http.tls.value_or(http::TlsFiles{}); };
   const bool same_tls =
       tls(a).certificate == tls(b).certificate && tls(a).key == tls(b).key && tls(a).client_ca == tls(b).client_ca;
-  return a.storage.root != b.storage.root || a.storage.gc != b.storage.gc || a.storage.gc_delay != b.storage.gc_delay ||
-         a.storage.gc_interval != b.storage.gc_interval || a.storage.retention.delay != b.storage.retention.delay ||
-         a.storage.retention.canonical != b.storage.retention.canonical ||
-         a.storage.verify_every != b.storage.verify_every || a.http.address != b.http.address ||
+  config::Storage storage = b.storage;
+  storage.hydrate_blobs = a.storage.hydrate_blobs;
+  return a.storage != storage || a.http.address != b.http.address ||
          a.http.port != b.http.port || a.http.allow_origin != b.http.allow_origin ||
          a.http.external_url != b.http.external_url || a.http.transfer_timeout != b.http.transfer_timeout ||
          a.http.limits != b.http.limits || !same_tls || a.log_output != b.log_output ||
          a.audit_output != b.audit_output || a.metrics_path != b.metrics_path || a.scrub_interval != b.scrub_interval ||
-         a.storage.gc_window != b.storage.gc_window || a.http.shutdown_timeout != b.http.shutdown_timeout ||
+         a.http.shutdown_timeout != b.http.shutdown_timeout ||
          a.cluster != b.cluster;
 }
 
@@ -116,7 +126,7 @@ void block_signals() {
 
 node::Options node_options(const config::Config& config) {
   node::Options options;
-  options.root = config.storage.root;
+  options.root = node_directory(config);
   options.gc = config.storage.gc;
   options.gc_delay = config.storage.gc_delay;
   options.gc_interval = config.storage.gc_interval;
@@ -131,7 +141,7 @@ node::Options node_options(const config::Config& config) {
 }
 
 Application::Application(config::Config config, io::Clock& clock, ServerLog& log, std::string join)
-    : config_(std::move(config)), clock_(clock), log_(log), join_(std::move(join)), startup_(clock) {}
+    : config_(std::move(config)), directory_(node_directory(config_)), clock_(clock), log_(log), join_(std::move(join)), startup_(clock) {}
 
 Application::~Application() {
   stop();
@@ -152,15 +162,14 @@ Result<void> Application::start() {
   random_ = io::asio::real_random();
   disk_ = io::asio::posix_disk();
   const auto member = is_member(*disk_, config_, join_);
-  limits_ = find_limits(config_.http.limits, member && *member, log_);
+  limits_ = find_limits(config_.http.limits, config_.storage.bucket || (member && *member), log_);
   HANSA_TRY(auto settings, auth_settings(config_, log_));
   loops_ = std::make_unique<io::asio::EventLoops>();
-  HANSA_CHECK(check_reserved_names(config_.storage.root));
+  HANSA_CHECK(check_data_directory(config_));
   HANSA_CHECK(answer_during_startup());
   HANSA_CHECK(start_node());
   authenticator_ = std::make_unique<auth::BasicAuthenticator>(clock_, *random_, std::move(settings), node_->secret());
-  startup_.set_activity("importing the OCI layouts in its data directory");
-  HANSA_CHECK(import_layouts());
+  if (!config_.storage.bucket) HANSA_CHECK(import_layouts());
   HANSA_CHECK(open_admin_socket());
   serve_api();
   return {};
@@ -168,7 +177,7 @@ Result<void> Application::start() {
 
 // Opens the listener and the admin socket, which explain what the start is waiting for.
 Result<void> Application::answer_during_startup() {
-  const std::string& root = config_.storage.root;
+  const std::string& root = directory_;
   // The lock keeps a second server from replacing the socket of the first. The node reports any other problem with the
   // directory, and takes the lock again.
   const auto made = disk_->make_directories(root);
@@ -184,6 +193,47 @@ Result<void> Application::answer_during_startup() {
     admin_scope_->spawn("starting",
                         admin::answer_while_starting(*admin_socket_, [this] { return startup_.explanation(); }));
   });
+  return {};
+}
+
+ClusterEnvironment Application::cluster_environment() {
+  return {.disk = *disk_,
+          .clock = clock_,
+          .random = *random_,
+          .loops = *loops_,
+          .log = log_,
+          .traffic = traffic_,
+          .certificates = certificates_};
+}
+
+Result<void> Application::open_cluster() {
+  HANSA_TRY(const bool member, is_member(*disk_, config_, join_));
+  if (!member) return {};
+  const bool joining = !join_.empty() && !disk_->info(pki::cluster_paths(config_.storage.root).state);
+  const std::string quorum = "waiting for the metadata from etcd, which needs a quorum of its voters";
+  startup_.set_activity(joining ? "waiting for the member in the join URL to admit it" : quorum);
+  HANSA_TRY(cluster_,
+            ClusterBootstrap::open(cluster_environment(), config_, join_, [this] { return should_abort_start(); }));
+  startup_.set_activity(quorum);
+  return {};
+}
+
+Result<void> Application::open_bucket() {
+  if (!join_.empty()) {
+    return make_error(ErrorCode::invalid, Subject::config,
+                      "nodes on a bucket need no join URL; start each with the same configuration and without --join");
+  }
+  startup_.set_activity("checking its access to the bucket");
+  BucketBootstrap::Hooks hooks;
+  hooks.stop = [this] { return should_abort_start(); };
+  hooks.on_activity = [this](std::string activity) { startup_.set_activity(std::move(activity)); };
+  hooks.on_fatal_error = [this](const Error& error) {
+    log_.error("stopping because the commit log cannot be used any more", {{"error", error.message}});
+    failed_ = true;
+    ::kill(::getpid(), SIGINT);
+  };
+  HANSA_TRY(cluster_, BucketBootstrap::open(cluster_environment(), config_, server_->port(), std::move(hooks)));
+  peer_handler_ = cluster_->client_port_handler();
   return {};
 }
 
@@ -205,28 +255,18 @@ Result<void> Application::start_node() {
   options.max_upload_bytes = limits_.limits.upload_bytes;
   options.max_upload_bytes_per_client = limits_.limits.upload_bytes_per_client;
   const auto stop = [this] { return should_abort_start(); };
-  HANSA_TRY(const bool member, is_member(*disk_, config_, join_));
-  if (member) {
-    const ClusterEnvironment environment{.disk = *disk_,
-                                         .clock = clock_,
-                                         .random = *random_,
-                                         .loops = *loops_,
-                                         .log = log_,
-                                         .traffic = traffic_,
-                                         .certificates = certificates_};
-    const bool joining = !join_.empty() && !disk_->info(pki::cluster_paths(config_.storage.root).state);
-    const std::string quorum = "waiting for the metadata from etcd, which needs a quorum of its voters";
-    startup_.set_activity(joining ? "waiting for the member in the join URL to admit it" : quorum);
-    HANSA_TRY(cluster_, ClusterBootstrap::open(environment, config_, join_, stop));
-    startup_.set_activity(quorum);
-    cluster_->provide_ports(ports);
-    options.cluster = cluster_->options();
-  }
+  HANSA_CHECK(config_.storage.bucket ? open_bucket() : open_cluster());
+  if (cluster_) cluster_->configure(ports, options);
   options.on_metadata_thread = io::asio::lower_priority;
   Result<std::unique_ptr<node::Node>> started = make_error(ErrorCode::internal, "the node did not start");
   io::asio::run_until_stopped(loops_->executor(0), start_into(ports, std::move(options), &started), stop);
   if (!started && started.error().code == ErrorCode::cancelled) return std::move(started).error();
-  if (!started) return explain_start(std::move(started).error(), config_.storage.root);
+  // Most failures on a bucket have nothing to do with the directory.
+  const auto is_local = [](ErrorCode code) { return code == ErrorCode::io || code == ErrorCode::out_of_space; };
+  if (!started && config_.storage.bucket && !is_local(started.error().code)) {
+    return std::move(started).error().with_context("failed to start");
+  }
+  if (!started) return explain_start(std::move(started).error(), directory_);
   node_ = std::move(*started);
   if (cluster_) cluster_->run(*node_);
   return {};
@@ -245,6 +285,7 @@ bool Application::should_abort_start() {
 }
 
 Result<void> Application::import_layouts() {
+  startup_.set_activity("importing the OCI layouts in its data directory");
   // A cluster member does not interrupt the import. Clients could change the imported images through other members, and
   // the next start would import them again.
   const auto stop = [this] { return should_abort_start() && !cluster_; };
@@ -294,11 +335,18 @@ Result<void> Application::listen() {
   options.limits.connections_per_client = limits_.limits.connections_per_client;
   options.limits.files = limits_.connection_files;
   options.traffic = &traffic_;
-  http::Handler handler = [this](http::Request& request) { return startup_.handle(request); };
+  http::Handler handler = [this](http::Request& request) { return handle(request); };
   HANSA_TRY(server_, http::listen(*loops_, std::move(options), std::move(handler), log_));
   listening_ = server_.get();
   record_certificates();
   return {};
+}
+
+// Peer requests carry their own authentication, and bypass the API with its access log and metrics.
+io::Task<http::Response> Application::handle(http::Request& request) {
+  if (!config_.storage.bucket || !request.target.starts_with(peer::peer_path)) return startup_.handle(request);
+  const http::Handler* peers = peer_handler_.load();
+  return peers != nullptr ? (*peers)(request) : refuse_peer_request();
 }
 
 void Application::record_certificates() {
@@ -320,7 +368,7 @@ Result<void> Application::open_admin_socket() {
       .node = *node_, .clock = clock_, .log = log_, .cluster = [this](std::string verb, std::string argument) {
         return cluster_command(std::move(verb), std::move(argument));
       }});
-  auto control = admin::AdminSocket::open(config_.storage.root);
+  auto control = admin::AdminSocket::open(directory_);
   if (!control) {  // Some file systems do not support Unix sockets.
     log_.error("failed to open the admin socket; hansa scrub, gc, backup and cluster cannot reach this server",
                {{"error", control.error().message}});
@@ -410,8 +458,10 @@ void Application::reopen_logs() {
 
 io::Task<Result<std::string>> Application::cluster_command(std::string verb, std::string argument) {
   if (verb == "status") co_return co_await node_->cluster_status();
-  if (verb == "token" && cluster_) co_return cluster_->join_url();
-  if (verb == "backup" && cluster_) co_return co_await cluster_->backup(std::move(argument));
+  if (cluster_) {
+    auto answer = co_await cluster_->command(verb, argument);
+    if (answer) co_return *std::move(answer);
+  }
   co_return co_await node_->cluster_operation(std::move(verb), std::move(argument));
 }
 
@@ -490,7 +540,9 @@ void Application::begin_shutdown() {
   sigset_t set;
   ::sigemptyset(&set);
   for (const int number : {SIGINT, SIGTERM}) ::sigaddset(&set, number);
-  ::sigtimedwait(&set, nullptr, &limit);
+  if (::sigtimedwait(&set, nullptr, &limit) > 0) return;
+  const io::Duration wait = std::min(config_.http.shutdown_timeout, max_upload_wait);
+  io::asio::run_until_stopped(loops_->executor(0), node_->await_uploads(wait), stop_signal_pending);
 }
 
 void Application::stop() {

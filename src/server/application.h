@@ -28,8 +28,8 @@
 #include "metrics/server_metrics.h"
 #include "node/node.h"
 #include "server/certificate_expiries.h"
-#include "server/cluster_bootstrap.h"
 #include "server/log.h"
+#include "server/member_bootstrap.h"
 #include "server/open_files.h"
 #include "server/watch.h"
 
@@ -52,12 +52,18 @@ class Application {
   void run();
   void stop();
 
+  // Returns true if run() ended because the node cannot continue. The reason is in the log.
+  bool failed() const { return failed_; }
   std::uint16_t port() const { return server_->port(); }
   const config::Config& config() const { return config_; }
 
  private:
   Result<void> answer_during_startup();
   Result<void> start_node();
+  Result<void> open_cluster();
+  Result<void> open_bucket();
+  ClusterEnvironment cluster_environment();
+  io::Task<http::Response> handle(http::Request& request);
   bool should_abort_start();
   Result<void> import_layouts();
   Result<void> listen();
@@ -75,6 +81,7 @@ class Application {
   void watch_files();
 
   config::Config config_;
+  const std::string directory_;  // See node_directory().
   EffectiveLimits limits_;  // The effective limits.
   io::Clock& clock_;
   ServerLog& log_;
@@ -86,7 +93,9 @@ class Application {
   std::string join_;
   api::Startup startup_;
   CertificateExpiries certificates_;
-  std::unique_ptr<ClusterBootstrap> cluster_;  // Null on a single node.
+  std::unique_ptr<MemberBootstrap> cluster_;  // Null on a single node with local storage.
+  std::atomic<const http::Handler*> peer_handler_ = nullptr;  // For peer requests on the client port.
+  std::atomic<bool> failed_ = false;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<auth::BasicAuthenticator> authenticator_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;

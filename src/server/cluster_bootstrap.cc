@@ -6,21 +6,14 @@
 #include "crypto/mac.h"
 #include "io/wait.h"
 #include "managed_etcd/backup.h"
-#include "oci/digest.h"
 #include "pki/files.h"
 #include "pki/join.h"
 #include "pki/join_token.h"
 #include "server/close_scope.h"
 #include "server/data_directory.h"
-#include "server/open_files.h"
 
 namespace hansa::server {
 namespace {
-
-constexpr io::Duration refresh_interval = std::chrono::seconds(5);
-// An upper bound only. Each call sets its own timeout, which can be long, for example for the fsync of a blob of many
-// GiB.
-constexpr io::Duration peer_answer_limit = std::chrono::hours(1);
 
 io::Task<void> run_stale_data_check(managed_etcd::ManagedEtcd* supervisor, managed_etcd::LocalIdentity own,
                                     Result<void>* out) {
@@ -43,11 +36,6 @@ node::VoterSummary voter_status_of(const managed_etcd::ManagedEtcd& supervisor) 
   word.degraded = supervisor.degraded();
   word.needed = supervisor.needed();
   return word;
-}
-
-// "0.0.0.0" includes IPv6, because a host name may have only an IPv6 address.
-std::string peer_listen_address(const config::Config& config) {
-  return config.cluster.listen == "0.0.0.0" ? "" : config.cluster.listen;
 }
 
 Error not_a_member(const std::string& root) {
@@ -95,7 +83,7 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
                       "cluster.hashKey is missing; with an external etcd, members use it to authenticate each other");
   }
   parts->prepare_metadata();
-  parts->loaded_ = parts->certificate_fingerprints();
+  parts->loaded_ = parts->fingerprints();
   HANSA_CHECK(parts->open_peers());
   // A refused start must not have changed the certificate or the addresses of a running etcd.
   HANSA_CHECK(parts->check_addresses(stop));
@@ -154,7 +142,7 @@ Result<void> ClusterBootstrap::check_addresses(const std::function<bool()>& stop
 Result<void> ClusterBootstrap::start_etcd(const std::function<bool()>& stop) {
   HANSA_TRY(const bool renewed, renew_certificate_if_needed());
   if (renewed) {
-    loaded_ = certificate_fingerprints();
+    loaded_ = fingerprints();
     HANSA_CHECK(peers_->reload_tls());
     HANSA_CHECK(listener_->reload_tls());
   }
@@ -191,21 +179,10 @@ Result<void> ClusterBootstrap::open_peers() {
   HANSA_TRY(peers_, peer::HttpPeers::make(env_.loops, env_.random, std::move(options),
                                           [this](const io::NodeId& id) { return peer_directory_.find(id); }));
   serve_address_checks(*peers_);
-  http::ServerOptions listen;
-  const auto peer = config::parse_host_port(config_.cluster.peer);
-  if (!peer) return make_error(ErrorCode::invalid, Subject::config, "cluster.node.peer is missing: host:port");
-  listen.address = peer_listen_address(config_);
-  listen.port = peer->port;
-  listen.tls = peers_->server_tls();
-  listen.traffic = &env_.traffic;
-  listen.limits.connections = member_connections(raise_open_files());
-  listen.limits.connections_per_client = default_client_quota(listen.limits.connections);
   peer::JoinHandler join = [this](std::string request, std::string client) {
     return handle_join(std::move(request), std::move(client));
   };
-  auto listening = http::listen(env_.loops, std::move(listen), peers_->handler(std::move(join)), env_.log);
-  if (!listening) return std::move(listening).error().with_context("cluster.node.peer " + config_.cluster.peer);
-  listener_ = std::move(*listening);
+  HANSA_TRY(listener_, listen_for_peers(env_, config_, peers_->server_tls(), peers_->handler(std::move(join))));
   return {};
 }
 
@@ -213,17 +190,7 @@ node::ClusterOptions ClusterBootstrap::options() const {
   node::ClusterOptions out;
   if (config_.cluster.etcd) {
     const auto& etcd = *config_.cluster.etcd;
-    for (const auto& endpoint : etcd.endpoints) {
-      meta::etcd::ChannelSettings settings;
-      settings.endpoint = endpoint;
-      settings.user = etcd.user;
-      settings.password = etcd.password;
-      if (etcd.tls) {
-        settings.tls = meta::etcd::ClientTls{
-            .ca = etcd.tls->ca, .certificate = etcd.tls->certificate, .key = etcd.tls->key, .issue = issue_};
-      }
-      out.endpoints.push_back(std::move(settings));
-    }
+    out.endpoints = external_endpoints(etcd, issue_);
     out.prefix = etcd.prefix;
     out.quota = etcd.quota;
   } else {
@@ -245,11 +212,12 @@ node::ClusterOptions ClusterBootstrap::options() const {
   return out;
 }
 
-void ClusterBootstrap::provide_ports(node::Ports& ports) {
+void ClusterBootstrap::configure(node::Ports& ports, node::Options& node_options) {
   ports.peers = peers_.get();
   ports.url_prober = url_prober_.get();
   ports.peer_directory = &peer_directory_;
   ports.channels = runtime_->channels();
+  node_options.cluster = options();
   if (!etcd_) return;
   // The node's startup may wait for the local etcd, and the regular supervision needs a started node. So supervise etcd
   // separately until then.
@@ -299,6 +267,12 @@ void ClusterBootstrap::stop() {
 }
 
 // ---- Joins, backups and certificates ----
+
+io::Task<std::optional<Result<std::string>>> ClusterBootstrap::command(std::string verb, std::string argument) {
+  if (verb == "token") co_return join_url();
+  if (verb == "backup") co_return co_await backup(std::move(argument));
+  co_return std::nullopt;
+}
 
 Result<std::string> ClusterBootstrap::join_url() const {
   if (!directory_ || !directory_->managed) {
@@ -369,28 +343,6 @@ void ClusterBootstrap::add_numbers(metrics::NodeNumbers& numbers) const {
   numbers.snapshot_age = static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::seconds>(age).count());
 }
 
-// Returns the concatenated hashes of the peer and etcd certificate files. An unreadable file counts as empty.
-std::string ClusterBootstrap::certificate_fingerprints() const {
-  std::vector<std::string> files;
-  if (directory_ && directory_->managed) {
-    const auto paths = pki::cluster_paths(config_.storage.root);
-    files = {paths.ca, paths.certificate, paths.key};
-  }
-  if (config_.cluster.tls) {
-    files = {config_.cluster.tls->ca, config_.cluster.tls->certificate, config_.cluster.tls->key};
-  }
-  if (config_.cluster.etcd && config_.cluster.etcd->tls) {
-    const auto& tls = *config_.cluster.etcd->tls;
-    for (const auto& file : {tls.ca, tls.certificate, tls.key}) files.push_back(file);
-  }
-  std::string all;
-  for (const auto& file : files) {
-    const auto text = file.empty() ? Result<std::string>(std::string()) : pki::read_file(env_.disk, file);
-    all += oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text ? *text : std::string())).hex();
-  }
-  return all;
-}
-
 // Saves the etcd endpoints for the next start, renews this member's certificate when it is due, and reloads certificate
 // files that have changed. refresh_loop() retries after a failure.
 Result<void> ClusterBootstrap::refresh() {
@@ -399,7 +351,7 @@ Result<void> ClusterBootstrap::refresh() {
     HANSA_CHECK(save_endpoints());
     HANSA_CHECK(renew_certificate_if_needed());
   }
-  std::string now = certificate_fingerprints();
+  std::string now = fingerprints();
   if (now == loaded_) return {};
   HANSA_CHECK(peers_->reload_tls());
   HANSA_CHECK(listener_->reload_tls());
@@ -453,7 +405,7 @@ io::Task<void> ClusterBootstrap::refresh_loop() {
     if (!refreshed)
       env_.log.error("failed to refresh the cluster certificates or the saved etcd endpoints; retrying",
                      {{"error", refreshed.error().message}});
-    auto slept = co_await io::sleep_for(refresh_interval);
+    auto slept = co_await io::sleep_for(certificate_check_interval);
     if (!slept) co_return;
   }
 }

@@ -1,19 +1,12 @@
 // ClusterBootstrap sets up and owns what a cluster member needs besides the node: the cluster directory on disk, the
 // connection to etcd, the managed etcd process if there is one, and the peer network with its listener.
-//
-// Call the methods in this order:
-// - open(), options() and provide_ports(), then start the node;
-// - run();
-// - stop_listening(), then stop the node;
-// - close_peers(), then stop the event loops;
-// - stop().
-//
-// Thread safety: call these on the main thread. join_url(), backup() and add_numbers() are called from an event loop.
+// See member_bootstrap.h for the order of calls.
 #pragma once
 
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/mutex.h"
@@ -34,53 +27,43 @@
 #include "server/certificate_expiries.h"
 #include "server/cluster_settings.h"
 #include "server/http_url_prober.h"
+#include "server/member_bootstrap.h"
 
 namespace hansa::server {
 
 inline constexpr std::uint64_t token_generation = 1;  // All join tokens have this generation.
 
-struct ClusterEnvironment {
-  io::Disk& disk;
-  io::Clock& clock;
-  io::Random& random;
-  io::asio::EventLoops& loops;
-  Logger& log;
-  io::Traffic& traffic;
-  CertificateExpiries& certificates;
-};
-
 // Returns whether this machine is a cluster member or is about to become one. Fails with ErrorCode::invalid if the
 // configuration has a "cluster" section but the machine has neither created nor joined a cluster.
 Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::string& join);
 
-class ClusterBootstrap {
+class ClusterBootstrap final : public MemberBootstrap {
  public:
   // Joins the cluster first if `join` is a join URL. Waits for the cluster to respond until `stop` returns true. Fails
   // if the cluster refuses this node's addresses (address_check.h).
   static Result<std::unique_ptr<ClusterBootstrap>> open(ClusterEnvironment environment, const config::Config& config,
                                                         const std::string& join, const std::function<bool()>& stop);
-  ~ClusterBootstrap();
+  ~ClusterBootstrap() override;
 
+  const std::string& node_id() const override { return identity_.node; }
+  void configure(node::Ports& ports, node::Options& node_options) override;
+  void run(node::Node& node) override;
+  void stop_listening() override;
+  void close_peers() override;
+  void stop() override;
+  const http::Handler* client_port_handler() const override { return nullptr; }
+  io::Task<std::optional<Result<std::string>>> command(std::string verb, std::string argument) override;
+  // Adds the figures of the managed etcd, if there is one.
+  void add_numbers(metrics::NodeNumbers& numbers) const override;
+
+ private:
+  ClusterBootstrap(ClusterEnvironment environment, const config::Config& config);
   node::ClusterOptions options() const;
-  const std::string& node_id() const { return identity_.node; }
-  // Fills in the cluster-related members of `ports`.
-  void provide_ports(node::Ports& ports);
-  // Starts the background tasks, once the node has started.
-  void run(node::Node& node);
-  void stop_listening();
-  void close_peers();  // Call while the event loops still run.
-  void stop();         // Call after the event loops have stopped.
-
   // Returns a join URL that is valid for one day. Fails with ErrorCode::unsupported if the cluster uses an external
   // etcd, because it then has no certificate authority.
   Result<std::string> join_url() const;
   // Writes a metadata backup to `file` and <file>.json, and returns a summary for the operator.
   io::Task<Result<std::string>> backup(std::string file);
-  // Adds the figures of the managed etcd, if there is one.
-  void add_numbers(metrics::NodeNumbers& numbers) const;
-
- private:
-  ClusterBootstrap(ClusterEnvironment environment, const config::Config& config);
   Result<void> join(const std::string& url, const std::function<bool()>& stop);
   Result<void> check_joined(const std::string& url) const;
   void prepare_metadata();
@@ -93,7 +76,7 @@ class ClusterBootstrap {
   io::Task<void> refresh_loop();
   Result<void> refresh();
   Result<void> save_endpoints();
-  std::string certificate_fingerprints() const;
+  std::string fingerprints() const { return certificate_fingerprints(env_.disk, config_, directory_ && directory_->managed); }
   Result<bool> renew_certificate_if_needed();
 
   ClusterEnvironment env_;
@@ -102,7 +85,7 @@ class ClusterBootstrap {
   node::Identity identity_;
   std::optional<pki::ClusterDirectory> directory_;
   Mutex directory_mutex_;                    // Protects directory_->endpoints, the only part that changes after open().
-  std::string loaded_;                       // certificate_fingerprints() of the certificates in use.
+  std::string loaded_;                       // fingerprints() of the certificates in use.
   std::atomic<std::uint64_t> issue_ = 0;     // Incremented when the etcd client certificates change.
   node::Node* node_ = nullptr;               // Set by run().
   std::atomic<io::WallTime> last_snapshot_;  // The start of this process if there is no snapshot.

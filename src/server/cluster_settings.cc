@@ -6,6 +6,8 @@
 #include "managed_etcd/supervisor.h"
 #include "oci/digest.h"
 #include "pki/cluster_directory.h"
+#include "pki/files.h"
+#include "server/open_files.h"
 
 namespace hansa::server {
 
@@ -50,7 +52,13 @@ std::map<std::string, std::string> rules_of(const config::Config& config) {
       {"storage.gcInterval", config::format_duration(config.storage.gc_interval)},
       {"http.accessControl", fingerprint(access)}};
   if (const auto& window = config.storage.gc_window) rules.emplace("storage.gcTimeWindow", to_string(*window));
-  if (!config.cluster.etcd) rules.emplace(managed_etcd::voters_rule, std::to_string(config.cluster.managed.voters));
+  for (const config::SubPath& path : config.storage.sub_paths) {
+    const std::string collection = std::string(path.gc ? "gc " : "no gc ") + config::format_duration(path.gc_delay);
+    rules.emplace("storage.subPaths." + path.route, fingerprint(collection + " " + path.retention.canonical));
+  }
+  if (!config.cluster.etcd && !config.storage.bucket) {
+    rules.emplace(managed_etcd::voters_rule, std::to_string(config.cluster.managed.voters));
+  }
   return rules;
 }
 
@@ -69,6 +77,63 @@ void record_cluster_certificates(CertificateExpiries& out, const config::Config&
     out.record("etcd_client", config.cluster.etcd->tls->certificate);
     out.record("etcd_ca", config.cluster.etcd->tls->ca);
   }
+}
+
+std::string certificate_fingerprints(io::Disk& disk, const config::Config& config, bool managed) {
+  std::vector<std::string> files;
+  if (managed) {
+    const auto paths = pki::cluster_paths(config.storage.root);
+    files = {paths.ca, paths.certificate, paths.key};
+  }
+  if (config.cluster.tls) files = {config.cluster.tls->ca, config.cluster.tls->certificate, config.cluster.tls->key};
+  if (config.cluster.etcd && config.cluster.etcd->tls) {
+    const auto& tls = *config.cluster.etcd->tls;
+    for (const auto& file : {tls.ca, tls.certificate, tls.key}) files.push_back(file);
+  }
+  std::string all;
+  for (const auto& file : files) {
+    const auto text = file.empty() ? Result<std::string>(std::string()) : pki::read_file(disk, file);
+    all += oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text ? *text : std::string())).hex();
+  }
+  return all;
+}
+
+std::vector<meta::etcd::ChannelSettings> external_endpoints(const config::ClusterEtcd& etcd, std::uint64_t issue) {
+  std::vector<meta::etcd::ChannelSettings> out;
+  for (const auto& endpoint : etcd.endpoints) {
+    meta::etcd::ChannelSettings settings;
+    settings.endpoint = endpoint;
+    settings.user = etcd.user;
+    settings.password = etcd.password;
+    if (etcd.tls) {
+      settings.tls = meta::etcd::ClientTls{
+          .ca = etcd.tls->ca, .certificate = etcd.tls->certificate, .key = etcd.tls->key, .issue = issue};
+    }
+    out.push_back(std::move(settings));
+  }
+  return out;
+}
+
+// "0.0.0.0" includes IPv6, because a host name may have only an IPv6 address.
+std::string peer_listen_address(const config::Config& config) {
+  return config.cluster.listen == "0.0.0.0" ? "" : config.cluster.listen;
+}
+
+Result<std::unique_ptr<http::Server>> listen_for_peers(const ClusterEnvironment& environment,
+                                                       const config::Config& config, std::optional<http::TlsFiles> tls,
+                                                       http::Handler handler) {
+  const auto peer = config::parse_host_port(config.cluster.peer);
+  if (!peer) return make_error(ErrorCode::invalid, Subject::config, "cluster.node.peer is missing: host:port");
+  http::ServerOptions options;
+  options.address = peer_listen_address(config);
+  options.port = peer->port;
+  options.tls = std::move(tls);
+  options.traffic = &environment.traffic;
+  options.limits.connections = member_connections(raise_open_files());
+  options.limits.connections_per_client = default_client_quota(options.limits.connections);
+  auto listening = http::listen(environment.loops, std::move(options), std::move(handler), environment.log);
+  if (!listening) return std::move(listening).error().with_context("cluster.node.peer " + config.cluster.peer);
+  return listening;
 }
 
 }  // namespace hansa::server

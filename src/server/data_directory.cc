@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <filesystem>
 
@@ -17,6 +18,9 @@ namespace fs = std::filesystem;
 
 constexpr std::array own_directories = {"blobs", "cluster", "etcd", "quarantine", "staging", "trash"};
 constexpr std::array own_files = {"imported", "reserve"};
+constexpr std::string_view bucket_nodes = "/_hansa";  // No repository of zot can have this name.
+// What a node with local storage leaves. A crash during the first start may leave only some of them.
+constexpr std::array disk_registry_files = {"hansa.db", "disk.json", "cluster/cluster.json"};
 
 Error name_taken(const fs::path& path) {
   const std::string root = path.parent_path().string();
@@ -28,6 +32,49 @@ Error name_taken(const fs::path& path) {
 }
 
 }  // namespace
+
+std::string node_directory(const config::Config& config) {
+  if (!config.storage.bucket) return config.storage.root;
+  return config.storage.root + std::string(bucket_nodes) + "/" + config.http.address + "_" +
+         std::to_string(config.http.port);
+}
+
+std::string command_directory(const config::Config& config) {
+  return config.storage.root + std::string(bucket_nodes) + "/command";
+}
+
+std::vector<std::string> bucket_directories(const std::string& root) {
+  std::vector<std::string> out;
+  std::error_code error;
+  for (fs::directory_iterator entry(root + std::string(bucket_nodes), error); !error && entry != fs::directory_iterator();
+       entry.increment(error)) {
+    out.push_back(entry->path().string());
+  }
+  std::ranges::sort(out);
+  return out;
+}
+
+Result<void> check_data_directory(const config::Config& config) {
+  const std::string& root = config.storage.root;
+  std::error_code ignored;
+  if (!config.storage.bucket) {
+    // A node that failed to start on a bucket leaves a directory without a cache.
+    const auto has_cache = [&](const std::string& directory) { return fs::exists(directory + "/cache", ignored); };
+    if (std::ranges::none_of(bucket_directories(root), has_cache)) return check_reserved_names(root);
+    return make_error(ErrorCode::exists, Subject::file,
+                      root + " was used by a node on a bucket, but the configuration has no storage.storageDriver, " +
+                          "so the registry would be empty. Add the driver; or, for a new registry on this disk, " +
+                          "delete " + root + std::string(bucket_nodes) + ", which holds only caches");
+  }
+  for (const char* name : disk_registry_files) {
+    if (!fs::exists(fs::path(root) / name, ignored)) continue;
+    return make_error(ErrorCode::exists, Subject::file,
+                      root + " holds a registry on local storage (" + name +
+                          "), whose images would not be served with storage.storageDriver. Give the node on the " +
+                          "bucket another storage.rootDirectory, and copy the images to it (skopeo sync)");
+  }
+  return {};
+}
 
 std::string foreign_owner(const std::string& root) {
   if (::geteuid() != 0) return {};

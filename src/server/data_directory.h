@@ -1,16 +1,30 @@
-// Safety checks that run before anything is written to a data directory.
+// The place of a node in its data directory, and safety checks that run before anything is written there.
 #pragma once
 
 #include <sys/types.h>
 
 #include <string>
+#include <vector>
 
 #include "base/log.h"
 #include "base/result.h"
+#include "config/config.h"
 #include "io/clock.h"
 #include "io/disk.h"
 
 namespace hansa::server {
+
+// Returns the directory that the server locks, and in which it has its admin socket. That is the root directory, or on
+// a bucket <root>/_hansa/<address>_<port>, because zot's nodes on one machine may share a root directory.
+std::string node_directory(const config::Config& config);
+// Returns the directory of a command that works on a bucket beside the servers.
+std::string command_directory(const config::Config& config);
+// Returns the directories that nodes and commands on a bucket have created in `root`, in order.
+std::vector<std::string> bucket_directories(const std::string& root);
+
+// Fails with ErrorCode::exists if the root directory was used with the other kind of storage, so that the registry
+// would seem to have lost its images. For local storage it also applies check_reserved_names().
+Result<void> check_data_directory(const config::Config& config);
 
 // If this process runs as root and `root` belongs to another user, returns that user's name. Otherwise returns an empty
 // string. That user's server could not read files that root creates.

@@ -43,6 +43,22 @@ metrics::NodeNumbers node_numbers(node::Node& node) {
                                             .view_differences = status.view_differences,
                                             .size = store.db_size};
   }
+  if (const auto& bucket = status.bucket) {
+    out.bucket = metrics::BucketNumbers{.requests = {},
+                                        .downloaded_bytes = bucket->downloaded_bytes,
+                                        .uploaded_bytes = bucket->uploaded_bytes,
+                                        .cache_hits = bucket->cache_hits,
+                                        .cache_misses = bucket->cache_misses,
+                                        .cache_evictions = bucket->cache_evictions,
+                                        .cache_errors = bucket->cache_errors,
+                                        .cache_bytes = bucket->cache_bytes};
+  }
+  if (const auto& log = status.log) {
+    out.log = metrics::LogNumbers{.reads = log->reads,
+                                  .appends = log->creates,
+                                  .deletes = log->removes,
+                                  .entries_since_checkpoint = log->entry - std::min(log->entry, log->checkpoint_entry)};
+  }
   const node::HealthSummary summary = node.health();
   using Health = decltype(summary.health);
   out.degraded = summary.health != Health::healthy;

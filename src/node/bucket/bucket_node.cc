@@ -84,7 +84,7 @@ io::Task<void> BucketNode::open_storage() {
                              .log = ports_.log,
                              .stores = ports_.stores,
                              .current_tick = [catalog = catalog_.get()] { return catalog->newest_tick(); },
-                             .on_damage = bucket::damage_handler(*catalog_, ports_.log)};
+                             .on_damage = bucket::damage_handler(*catalog_)};
   storage_ = std::make_unique<bucket::Storage>(std::move(ports), std::move(options));
   co_await storage_->start(scope_);
   std::map<std::string, registry::BucketStoreOptions> stores;
@@ -93,7 +93,7 @@ io::Task<void> BucketNode::open_storage() {
 }
 
 adoption::Ports BucketNode::adoption_ports() {
-  adoption::Ports ports{.store = *store_, .catalog = *catalog_, .log = ports_.log};
+  adoption::Ports ports{.store = *store_, .catalog = *catalog_, .log = ports_.log, .stores = {}};
   for (const auto& [name, store] : bucket_options().stores) {
     ports.stores[name] = {ports_.stores.at(name), store.zot_prefix};
   }

@@ -140,10 +140,16 @@ io::Task<Result<std::string>> BucketNode::log_operation(std::string verb) {
 }
 
 io::Task<Result<std::string>> BucketNode::adoption_operation(std::string verb) {
+  if (log_store_ != nullptr) HANSA_CO_CHECK(co_await log_store_->verify());
+  if (const std::string alarm = store_->health().alarm; !alarm.empty() && verb != "adopt") {
+    co_return make_error(ErrorCode::precondition, "nothing is deleted while the metadata has the alarm \"" + alarm +
+                                                      "\"; check the images, then run hansa cluster clear-alarm");
+  }
   auto work = verb == "adopt" ? adoption::adopt_changes(adoption_ports()) : adoption::remove_originals(adoption_ports());
-  HANSA_CO_TRY(const auto lines, co_await std::move(work));
+  HANSA_CO_TRY(const auto outcome, co_await std::move(work));
   std::string text;
-  for (const std::string& line : lines) text += (text.empty() ? "" : "\n") + line;
+  for (const std::string& line : outcome.lines) text += (text.empty() ? "" : "\n") + line;
+  if (!outcome.complete) co_return make_error(ErrorCode::precondition, std::move(text));
   co_return text;
 }
 

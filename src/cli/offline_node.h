@@ -1,0 +1,52 @@
+// OfflineNode is a node without a listener, for commands that need no server. On local storage it takes over the data
+// directory, so no server may run there. On a bucket it works beside the running nodes without being a member.
+//
+// Thread safety: use it on the main thread.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "config/config.h"
+#include "io/asio/event_loops.h"
+#include "node/node.h"
+#include "server/bucket_connection.h"
+
+namespace hansa::cli {
+
+class OfflineNode {
+ public:
+  // Both arguments must outlive this object.
+  OfflineNode(const config::Config& config, Logger& log);
+  ~OfflineNode();
+  OfflineNode(const OfflineNode&) = delete;
+  OfflineNode& operator=(const OfflineNode&) = delete;
+
+  Result<void> start();
+  io::Executor& executor() { return loops_.executor(0); }
+  node::Node& node() { return *node_; }
+  // Returns the directory that the node has locked.
+  const std::string& directory() const { return options_.root; }
+  // Runs Node::cluster_operation() on the started node.
+  Result<std::string> run_operation(std::string verb);
+
+  // Restores the commit log of a bucket instead of starting the node (meta/log/restore.h). `checkpoint` is a name or
+  // "latest". Returns instructions for the operator, one per line.
+  Result<std::vector<std::string>> restore_log(const std::string& checkpoint);
+
+ private:
+  Result<void> prepare(server::BucketConnection::Purpose purpose);
+
+  const config::Config& config_;
+  std::unique_ptr<io::Clock> clock_;
+  std::unique_ptr<io::Random> random_;
+  std::unique_ptr<io::Disk> disk_;
+  io::asio::EventLoops loops_;
+  node::Ports ports_;
+  node::Options options_;
+  std::unique_ptr<server::BucketConnection> bucket_;
+  std::unique_ptr<node::Node> node_;
+};
+
+}  // namespace hansa::cli

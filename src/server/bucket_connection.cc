@@ -1,0 +1,234 @@
+#include "server/bucket_connection.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "config/units.h"
+#include "http/curl/client.h"
+#include "io/http_retry.h"
+#include "meta/dynamodb/table_log.h"
+#include "meta/log/bucket_log.h"
+#include "object_store/azure/azure_store.h"
+#include "object_store/gcs/gcs_store.h"
+#include "object_store/s3/s3_store.h"
+#include "server/cluster_settings.h"
+
+namespace hansa::server {
+namespace {
+
+constexpr std::size_t cluster_id_bytes = 16;
+constexpr std::size_t stateless_id_bytes = 8;
+constexpr io::Duration provider_retry_delay = std::chrono::seconds(1);
+// For one attempt, including the driver's own retries. It ends the wait for an endpoint that never answers.
+constexpr io::Duration provider_attempt_limit = std::chrono::seconds(30);
+constexpr io::Duration table_attempt_limit = std::chrono::minutes(3);  // Creating a table takes a while.
+
+std::map<std::string, const config::StoreSettings*> stores_of(const config::Config& config) {
+  std::map<std::string, const config::StoreSettings*> stores{{std::string(node::default_store), &config.storage}};
+  for (const config::SubPath& path : config.storage.sub_paths) stores[path.route] = &path;
+  return stores;
+}
+
+node::MetadataLocation metadata_location(const config::Config& config) {
+  if (config.cluster.etcd) return {.kind = "etcd", .name = config.cluster.etcd->prefix};
+  if (config.storage.dynamodb) return {.kind = "dynamodb", .name = config.storage.dynamodb->log_table};
+  return {};
+}
+
+Result<std::unique_ptr<object_store::ObjectStore>> open_driver(object_store::DriverPorts ports,
+                                                               const object_store::Settings& settings) {
+  if (std::holds_alternative<object_store::GcsSettings>(settings.driver)) {
+    return object_store::gcs::open(std::move(ports), settings);
+  }
+  if (std::holds_alternative<object_store::AzureSettings>(settings.driver)) {
+    return object_store::azure::open(std::move(ports), settings);
+  }
+  return object_store::s3::open(std::move(ports), settings);
+}
+
+std::string endpoint_setting(const object_store::Settings& settings) {
+  if (std::holds_alternative<object_store::S3Settings>(settings.driver)) return settings.section + ".regionendpoint";
+  const bool azure = std::holds_alternative<object_store::AzureSettings>(settings.driver);
+  return settings.section + (azure ? ".serviceurl" : ".endpoint");
+}
+
+struct ProviderStep {
+  std::string endpoint_setting;
+  io::Duration attempt_limit;
+  std::function<io::Task<Result<void>>()> attempt;
+};
+
+// Repeats a step while the provider is away or throttling. A wrong endpoint looks the same, so the wait is limited.
+io::Task<Result<void>> with_provider_retries(BucketConnection::Ports ports, ProviderStep step) {
+  const io::MonotonicTime began = ports.clock.monotonic();
+  for (bool first = true;; first = false) {
+    auto done = co_await io::with_deadline(step.attempt_limit, step.attempt());
+    if (done || !io::is_transient(done.error().code)) co_return done;
+    if (ports.clock.monotonic() - began >= provider_wait) {
+      co_return make_error(ErrorCode::unavailable, "the provider was not available for " +
+                                                       config::format_duration(provider_wait) + "; check " +
+                                                       step.endpoint_setting + " and the network: " +
+                                                       done.error().message);
+    }
+    if (first) ports.log.warn("failed to reach the storage provider; retrying", {{"error", done.error().message}});
+    HANSA_CO_CHECK(co_await io::sleep_for(provider_retry_delay));
+  }
+}
+
+io::Task<void> await_into(io::Task<Result<void>> task, Result<void>* out) {
+  *out = co_await std::move(task);
+}
+
+maintenance::StoreOptions collection_of(const config::StoreSettings& store) {
+  return {.collect = store.gc,
+          .grace = store.gc_delay,
+          .interval = store.gc_interval,
+          .untagged_grace = store.retention.delay,
+          .retention = store.retention.rules,
+          .window = store.gc_window};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<BucketConnection>> BucketConnection::open(Ports ports, const config::Config& config,
+                                                                 Purpose purpose, const std::function<bool()>& stop) {
+  std::unique_ptr<BucketConnection> connection(new BucketConnection(ports, config));
+  HANSA_CHECK(connection->open_drivers());
+  Result<void> connected;
+  io::asio::run_until_stopped(ports.loops.executor(0), await_into(connection->connect(purpose), &connected), stop);
+  HANSA_CHECK(std::move(connected));
+  if (config.cluster.etcd) connection->etcd_ = std::make_unique<meta::etcd::GrpcRuntime>();
+  return connection;
+}
+
+object_store::DriverPorts BucketConnection::driver_ports() const {
+  return {.http = *http_,
+          .disk = ports_.disk,
+          .clock = ports_.clock,
+          .random = ports_.random,
+          .log = ports_.log,
+          .environment = [](const std::string& name) {
+            const char* value = std::getenv(name.c_str());
+            return std::string(value == nullptr ? "" : value);
+          }};
+}
+
+Result<void> BucketConnection::open_drivers() {
+  http_ = http::curl::make_client(ports_.loops);
+  for (const auto& [name, store] : stores_of(config_)) {
+    HANSA_TRY(auto driver, open_driver(driver_ports(), *store->bucket));
+    stores_[name] = std::make_unique<object_store::CountingStore>(std::move(driver), ports_.clock);
+  }
+  return {};
+}
+
+std::map<std::string, object_store::ObjectStore*> BucketConnection::store_pointers() const {
+  std::map<std::string, object_store::ObjectStore*> out;
+  for (const auto& [name, store] : stores_) out[name] = store.get();
+  return out;
+}
+
+io::Task<Result<void>> BucketConnection::open_table(std::string cluster, bool create) {
+  const config::DynamoDb& table = *config_.storage.dynamodb;
+  meta::dynamodb::Settings settings;
+  settings.endpoint = table.endpoint;
+  settings.region = table.region;
+  settings.table = table.log_table;
+  settings.table_key = table.log_table_key.substr(table.log_table_key.rfind('.') + 1);
+  const auto missing = create ? meta::dynamodb::MissingTable::create : meta::dynamodb::MissingTable::fail;
+  ProviderStep step{settings.section + ".endpoint", table_attempt_limit, [&]() -> io::Task<Result<void>> {
+                      HANSA_CO_TRY(commit_log_, co_await meta::dynamodb::open(driver_ports(), settings, cluster, missing));
+                      co_return Result<void>{};
+                    }};
+  co_return co_await with_provider_retries(ports_, std::move(step));
+}
+
+io::Task<Result<void>> BucketConnection::find_descriptor(Purpose purpose) {
+  object_store::ObjectStore& bucket = *stores_.at(std::string(node::default_store));
+  const std::string setting = endpoint_setting(*config_.storage.bucket);
+  std::optional<node::Descriptor> found;
+  descriptor_ = {.cluster = ports_.random.hex(cluster_id_bytes), .metadata = metadata_location(config_)};
+  ProviderStep read{setting, provider_attempt_limit, [&]() -> io::Task<Result<void>> {
+                      HANSA_CO_TRY(found, co_await node::read_descriptor(bucket, descriptor_.metadata));
+                      co_return Result<void>{};
+                    }};
+  HANSA_CO_CHECK(co_await with_provider_retries(ports_, std::move(read)));
+  if (found) {
+    descriptor_ = *std::move(found);
+    co_return Result<void>{};
+  }
+  if (purpose == Purpose::restore) {
+    co_return make_error(ErrorCode::not_found, bucket.location("") + " holds no registry of Hansa to restore");
+  }
+  // The descriptor is never changed, so it must not name a table that cannot be used.
+  if (descriptor_.metadata.kind == "dynamodb") HANSA_CO_CHECK(co_await open_table(descriptor_.cluster, true));
+  ProviderStep create{setting, provider_attempt_limit, [&]() -> io::Task<Result<void>> {
+                        HANSA_CO_TRY(descriptor_, co_await node::create_descriptor(bucket, descriptor_));
+                        co_return Result<void>{};
+                      }};
+  co_return co_await with_provider_retries(ports_, std::move(create));
+}
+
+io::Task<Result<void>> BucketConnection::connect(Purpose purpose) {
+  for (const auto& [name, settings] : stores_of(config_)) {
+    ProviderStep check{endpoint_setting(*settings->bucket), provider_attempt_limit,
+                       [this, store = stores_.at(name).get()] { return node::check_access(*store, ports_.random); }};
+    auto checked = co_await with_provider_retries(ports_, std::move(check));
+    if (!checked) co_return std::move(checked).error().with_context("failed to use " + settings->bucket->section);
+  }
+  HANSA_CO_CHECK(co_await find_descriptor(purpose));
+  ProviderStep mark{endpoint_setting(*config_.storage.bucket), provider_attempt_limit,
+                    [this] { return node::register_stores(descriptor_, store_pointers()); }};
+  HANSA_CO_CHECK(co_await with_provider_retries(ports_, std::move(mark)));
+  if (descriptor_.metadata.kind == "dynamodb") {
+    co_return co_await open_table(descriptor_.cluster, purpose == Purpose::restore);
+  }
+  if (descriptor_.metadata.kind == "bucket") {
+    commit_log_ = std::make_unique<meta::log::BucketLog>(*stores_.at(std::string(node::default_store)),
+                                                         node::cluster_prefix(descriptor_.cluster));
+  }
+  co_return Result<void>{};
+}
+
+void BucketConnection::configure(node::Ports& ports, node::Options& options) {
+  ports.stores = store_pointers();
+  ports.commit_log = commit_log_.get();
+  node::ClusterOptions& cluster = options.cluster.emplace(node::ClusterOptions());
+  cluster.cluster = descriptor_.cluster;
+  cluster.max_staleness = config_.cluster.max_staleness;
+  if (const auto& etcd = config_.cluster.etcd) {
+    ports.channels = etcd_->channels();
+    cluster.endpoints = external_endpoints(*etcd, 0);
+    cluster.prefix = etcd->prefix;
+    cluster.quota = etcd->quota;
+  }
+  node::BucketOptions& bucket = options.bucket.emplace(node::BucketOptions());
+  bucket.node = ports_.random.hex(stateless_id_bytes);
+  bucket.storage.cache.max_bytes = config_.storage.cache_size;
+  if (const std::uint64_t wanted = config_.storage.bucket->part_size; wanted != object_store::default_part_size) {
+    // Parts are held in memory, so a very large chunksize is not followed.
+    auto& upload = bucket.storage.upload;
+    upload.part_size = std::clamp(wanted, object_store::min_part_size, upload.memory / upload.parts_in_flight);
+  }
+  for (const auto& [name, store] : stores_of(config_)) {
+    bucket.stores[name] = {.redirect = store->redirect_blob_url,
+                           .zot_prefix = store->bucket->zot_prefix(),
+                           .outage = [counted = stores_.at(name).get()] { return counted->outage(); }};
+    if (name != node::default_store) bucket.sub_paths[name] = collection_of(*store);
+  }
+}
+
+std::vector<metrics::BucketNumbers::Requests> BucketConnection::requests() const {
+  std::vector<metrics::BucketNumbers::Requests> out;
+  for (const auto& [name, store] : stores_) {
+    for (const auto& [labels, count] : store->counts()) {
+      out.push_back({name, std::string(labels.first), std::string(labels.second), count});
+    }
+  }
+  return out;
+}
+
+}  // namespace hansa::server

@@ -1,0 +1,70 @@
+// BucketConnection opens the buckets and the metadata service of a configuration with a storageDriver, and finds or
+// creates the cluster in them (node/bucket/descriptor.h). The server and the commands that need no server both use it.
+//
+// Thread safety: create and destroy it on the main thread while the event loops run, and destroy the node first.
+// requests() may be called from any thread.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "config/config.h"
+#include "io/asio/event_loops.h"
+#include "meta/etcd/grpc_channel.h"
+#include "metrics/server_metrics.h"
+#include "node/bucket/descriptor.h"
+#include "node/node.h"
+#include "object_store/counting_store.h"
+#include "object_store/driver_ports.h"
+
+namespace hansa::server {
+
+// How long each step of the start is retried while a provider is away or throttling.
+inline constexpr io::Duration provider_wait = std::chrono::seconds(15);
+
+class BucketConnection {
+ public:
+  // All references, and the configuration, must outlive the connection.
+  struct Ports {
+    io::Disk& disk;
+    io::Clock& clock;
+    io::Random& random;
+    io::asio::EventLoops& loops;
+    Logger& log;
+  };
+  enum class Purpose : std::uint8_t {
+    use,      // Creates the cluster if the bucket has none.
+    restore,  // The cluster must exist, but its DynamoDB table may have been lost.
+  };
+  // Fails with a message that names the setting, or with ErrorCode::cancelled once `stop` returns true.
+  static Result<std::unique_ptr<BucketConnection>> open(Ports ports, const config::Config& config, Purpose purpose,
+                                                        const std::function<bool()>& stop);
+
+  // Sets the ports and options of a node with a new id, except for those that concern peers.
+  void configure(node::Ports& ports, node::Options& options);
+  std::vector<metrics::BucketNumbers::Requests> requests() const;
+
+ private:
+  BucketConnection(Ports ports, const config::Config& config) : ports_(ports), config_(config) {}
+  object_store::DriverPorts driver_ports() const;
+  Result<void> open_drivers();
+  io::Task<Result<void>> find_descriptor(Purpose purpose);
+  io::Task<Result<void>> open_table(std::string cluster, bool create);
+  io::Task<Result<void>> connect(Purpose purpose);
+  std::map<std::string, object_store::ObjectStore*> store_pointers() const;
+
+  const Ports ports_;
+  const config::Config& config_;
+  std::unique_ptr<io::HttpClient> http_;
+  std::map<std::string, std::unique_ptr<object_store::CountingStore>> stores_;
+  node::Descriptor descriptor_;
+  std::unique_ptr<meta::log::CommitLog> commit_log_;  // Null if the metadata is in etcd.
+  std::unique_ptr<meta::etcd::GrpcRuntime> etcd_;
+};
+
+}  // namespace hansa::server
