@@ -226,6 +226,27 @@ TEST(ClientLimit, AGreedyClientCannotKeepOthersOut) {
   EXPECT_EQ(running.server().counters().refused_clients, 1u);
 }
 
+TEST(ClientLimit, ExemptConnectionCountsOnlyForTheServer) {
+  Limits limits;
+  limits.connections = 3;
+  limits.connections_per_client = 1;
+  limits.files = 100;
+  TestServer running(
+      [](Request& request) -> io::Task<Response> {
+        if (request.target == "/peer") request.exempt_from_client_limits();
+        co_return Response{};
+      },
+      limits);
+  Client first(running.port());
+  EXPECT_EQ(first.get("/peer").status, 200);
+  EXPECT_EQ(first.get("/peer").status, 200);
+  Client second(running.port());
+  EXPECT_EQ(second.get("/peer").status, 200);
+  Client third(running.port());
+  EXPECT_EQ(third.get("/").status, 200);
+  EXPECT_EQ(Client(running.port()).get("/peer").status, 503);
+}
+
 TEST(ClientLimit, ClosedConnectionFreesQuota) {
   Limits limits;
   limits.connections_per_client = 1;
