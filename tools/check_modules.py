@@ -7,8 +7,9 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 # Every module may include the headers of C and POSIX.
-SYSTEM_HEADER = re.compile(r'(sys|arpa|netinet|linux|sanitizer)/|(netdb|link|fcntl|unistd|signal|malloc|poll|immintrin|'
-                           r'nmmintrin|cpuid|pthread|sched|pwd|spawn|dirent|stdlib|string|stdio|stdint|errno|time)\.h')
+SYSTEM_HEADER = re.compile(r'(sys|arpa|netinet|linux|sanitizer)/|(ifaddrs|netdb|link|fcntl|unistd|signal|malloc|poll|'
+                           r'immintrin|nmmintrin|cpuid|pthread|sched|pwd|spawn|dirent|stdlib|string|stdio|stdint|'
+                           r'errno|time)\.h')
 TEST_FILE = re.compile(r'_(test|fuzz)\.cc$|/testing/')
 
 

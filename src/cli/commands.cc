@@ -48,7 +48,8 @@ void announce(const server::Application& application) {
 // Returns the URL at which a browser finds this node's cluster page.
 std::string cluster_page_url(const server::Application& application) {
   const auto& config = application.config();
-  std::string base = config.cluster.configured && !config.cluster.url.empty() ? config.cluster.url : config.http.external_url;
+  std::string base =
+      config.cluster.configured && !config.cluster.url.empty() ? config.cluster.url : config.http.external_url;
   while (base.ends_with('/')) base.pop_back();
   if (!base.empty()) return base + "/cluster";
   std::string host = config.http.address;
@@ -180,7 +181,8 @@ int scrub_offline(const config::Config& config, std::uint64_t rate, server::Serv
                      {.corrupt = report->corrupt.size(),
                       .unreadable = report->unreadable.size(),
                       .missing = report->missing,
-                      .unlisted = report->unlisted, .on_bucket = config.storage.bucket.has_value()});
+                      .unlisted = report->unlisted,
+                      .on_bucket = config.storage.bucket.has_value()});
 }
 
 // Prints the server's scrub response (see admin/admin_socket.h) and derives the exit code.
@@ -232,8 +234,8 @@ int scrub(const std::string& file, std::uint64_t rate) {
   lines.found.on_bucket = config->storage.bucket.has_value();
   // Omit a zero rate, because older servers know the command only without one.
   const std::string command = rate == 0 ? "scrub" : "scrub " + std::to_string(rate);
-  const auto asked =
-      admin::send_command(server::node_directory(*config), command, [&lines](std::string_view line) { lines.handle_line(line); });
+  const auto asked = admin::send_command(server::node_directory(*config), command,
+                                         [&lines](std::string_view line) { lines.handle_line(line); });
   if (asked && lines.done) return lines.code;
   if (asked) return fail(make_error(ErrorCode::disconnected, "the server stopped before the scrub finished"));
   if (asked.error().code != ErrorCode::not_found) return fail(asked.error());

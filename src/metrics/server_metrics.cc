@@ -29,9 +29,9 @@ ServerMetrics::ServerMetrics(const BuildInfo& build)
       }),
       sent_(registry_.counter("hansa_blob_sent_bytes_total", "Blob bytes sent to clients")),
       received_(registry_.counter("hansa_body_received_bytes_total", "Request body bytes received from clients")),
-      stale_answers_(
-          registry_.counter("hansa_stale_answers_total",
-                            "Responses served from possibly outdated local metadata because its store was unreachable")) {
+      stale_answers_(registry_.counter(
+          "hansa_stale_answers_total",
+          "Responses served from possibly outdated local metadata because its store was unreachable")) {
   registry_.gauge("zot_up", "Always 1 while the server runs").set(1);
   registry_
       .gauge("zot_info", "Build information in the labels; the value is always 0",

@@ -62,13 +62,13 @@ class DiskNode final : public NodeBase {
   DataDirectory directory_;
   Identity identity_;
   IdentityFile identity_file_;
-  bool has_identity_ = false;  // disk.json existed at startup.
+  bool has_identity_ = false;                          // disk.json existed at startup.
   std::unique_ptr<meta::sqlite::Store> sqlite_store_;  // Single node only.
   std::unique_ptr<ViewFetch> view_fetch_;              // Cluster member only.
   std::atomic<std::size_t> members_known_ = 1;
   std::unique_ptr<meta::etcd::Store> etcd_store_;  // Cluster member only.
-  std::unique_ptr<meta::Lease> alive_;       // Single node only.
-  std::unique_ptr<ClusterRuntime> cluster_;  // Cluster member only.
+  std::unique_ptr<meta::Lease> alive_;             // Single node only.
+  std::unique_ptr<ClusterRuntime> cluster_;        // Cluster member only.
   std::atomic<std::uint64_t> corrupt_ = 0;
   std::unique_ptr<blob::disk::DiskBlobStore> blobs_;
   std::unique_ptr<TrafficWatch> traffic_;  // Single node only. Null without Ports::traffic.

@@ -130,7 +130,7 @@ struct BucketOptions {
     // Optional. Returns the latest error while the requests to the store fail, and otherwise empty text.
     std::function<std::string()> outage = nullptr;
   };
-  std::map<std::string, Store> stores;  // "default", and one for each route of storage.subPaths.
+  std::map<std::string, Store> stores;                         // "default", and one for each route of storage.subPaths.
   std::map<std::string, maintenance::StoreOptions> sub_paths;  // Garbage collection and retention, by route.
   // See maintenance::Options.
   io::Duration upload_lifetime = maintenance::Options().upload_lifetime;

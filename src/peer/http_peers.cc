@@ -46,7 +46,8 @@ Result<std::unique_ptr<HttpPeers>> HttpPeers::make(io::asio::EventLoops& loops, 
   }
   std::unique_ptr<HttpPeers> peers(new HttpPeers(random, std::move(options), std::move(resolver)));
   http::ClientOptions client{.tls = std::nullopt, .limits = peers->options_.limits, .traffic = peers->options_.traffic};
-  if (const auto& tls = peers->options_.tls) client.tls = http::ClientTls{tls->ca, tls->certificate, tls->key, tls->trust};
+  if (const auto& tls = peers->options_.tls)
+    client.tls = http::ClientTls{tls->ca, tls->certificate, tls->key, tls->trust};
   HANSA_TRY(peers->client_, http::Client::make(loops, std::move(client)));
   return peers;
 }

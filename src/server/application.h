@@ -82,7 +82,7 @@ class Application {
 
   config::Config config_;
   const std::string directory_;  // See node_directory().
-  EffectiveLimits limits_;  // The effective limits.
+  EffectiveLimits limits_;       // The effective limits.
   io::Clock& clock_;
   ServerLog& log_;
   std::unique_ptr<ServerLog> audit_;  // Null if there is no audit log.
@@ -93,7 +93,7 @@ class Application {
   std::string join_;
   api::Startup startup_;
   CertificateExpiries certificates_;
-  std::unique_ptr<MemberBootstrap> cluster_;  // Null on a single node with local storage.
+  std::unique_ptr<MemberBootstrap> cluster_;                  // Null on a single node with local storage.
   std::atomic<const http::Handler*> peer_handler_ = nullptr;  // For peer requests on the client port.
   std::atomic<bool> failed_ = false;
   std::unique_ptr<node::Node> node_;

@@ -24,8 +24,8 @@ inline constexpr std::size_t min_secret_file_bytes = 16;
 class BucketBootstrap final : public MemberBootstrap {
  public:
   struct Hooks {
-    std::function<bool()> stop;                       // Ends the wait for the provider if it returns true.
-    std::function<void(std::string)> on_activity;     // See node::BucketOptions.
+    std::function<bool()> stop;                        // Ends the wait for the provider if it returns true.
+    std::function<void(std::string)> on_activity;      // See node::BucketOptions.
     std::function<void(const Error&)> on_fatal_error;  // See meta::log::StoreOptions::on_stop.
   };
   // `port` is that of the client listener. Fails as BucketConnection::open() does.

@@ -68,10 +68,9 @@ io::Task<Result<void>> with_provider_retries(BucketConnection::Ports ports, Prov
     auto done = co_await io::with_deadline(step.attempt_limit, step.attempt());
     if (done || !io::is_transient(done.error().code)) co_return done;
     if (ports.clock.monotonic() - began >= provider_wait) {
-      co_return make_error(ErrorCode::unavailable, "the provider was not available for " +
-                                                       config::format_duration(provider_wait) + "; check " +
-                                                       step.endpoint_setting + " and the network: " +
-                                                       done.error().message);
+      co_return make_error(ErrorCode::unavailable,
+                           "the provider was not available for " + config::format_duration(provider_wait) + "; check " +
+                               step.endpoint_setting + " and the network: " + done.error().message);
     }
     if (first) ports.log.warn("failed to reach the storage provider; retrying", {{"error", done.error().message}});
     HANSA_CO_CHECK(co_await io::sleep_for(provider_retry_delay));
@@ -140,7 +139,8 @@ io::Task<Result<void>> BucketConnection::open_table(std::string cluster, bool cr
   settings.table_key = table.log_table_key.substr(table.log_table_key.rfind('.') + 1);
   const auto missing = create ? meta::dynamodb::MissingTable::create : meta::dynamodb::MissingTable::fail;
   ProviderStep step{settings.section + ".endpoint", table_attempt_limit, [&]() -> io::Task<Result<void>> {
-                      HANSA_CO_TRY(commit_log_, co_await meta::dynamodb::open(driver_ports(), settings, cluster, missing));
+                      HANSA_CO_TRY(commit_log_,
+                                   co_await meta::dynamodb::open(driver_ports(), settings, cluster, missing));
                       co_return Result<void>{};
                     }};
   co_return co_await with_provider_retries(ports_, std::move(step));

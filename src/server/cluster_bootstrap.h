@@ -76,7 +76,9 @@ class ClusterBootstrap final : public MemberBootstrap {
   io::Task<void> refresh_loop();
   Result<void> refresh();
   Result<void> save_endpoints();
-  std::string fingerprints() const { return certificate_fingerprints(env_.disk, config_, directory_ && directory_->managed); }
+  std::string fingerprints() const {
+    return certificate_fingerprints(env_.disk, config_, directory_ && directory_->managed);
+  }
   Result<bool> renew_certificate_if_needed();
 
   ClusterEnvironment env_;

@@ -30,8 +30,8 @@ std::string snapshot_directory(const config::Config& config);
 // Records the certificates for peers and for etcd. `managed` means that the cluster has its own CA. Blocks.
 void record_cluster_certificates(CertificateExpiries& out, const config::Config& config, bool managed);
 
-// Returns the concatenated hashes of the peer and etcd certificate files, or empty text if there are none. An unreadable
-// file counts as empty. `managed` selects the certificates that the cluster issues itself.
+// Returns the concatenated hashes of the peer and etcd certificate files, or empty text if there are none. An
+// unreadable file counts as empty. `managed` selects the certificates that the cluster issues itself.
 std::string certificate_fingerprints(io::Disk& disk, const config::Config& config, bool managed);
 // Returns the endpoints of an external etcd. `issue` must change when the client certificate does.
 std::vector<meta::etcd::ChannelSettings> external_endpoints(const config::ClusterEtcd& etcd, std::uint64_t issue);

@@ -46,8 +46,8 @@ std::string command_directory(const config::Config& config) {
 std::vector<std::string> bucket_directories(const std::string& root) {
   std::vector<std::string> out;
   std::error_code error;
-  for (fs::directory_iterator entry(root + std::string(bucket_nodes), error); !error && entry != fs::directory_iterator();
-       entry.increment(error)) {
+  for (fs::directory_iterator entry(root + std::string(bucket_nodes), error);
+       !error && entry != fs::directory_iterator(); entry.increment(error)) {
     out.push_back(entry->path().string());
   }
   std::ranges::sort(out);

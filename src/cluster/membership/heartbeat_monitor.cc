@@ -12,8 +12,12 @@ namespace {
 constexpr std::size_t max_ping_error_bytes = 512;
 
 nlohmann::json encode_load(const MemberLoad& load) {
-  return {{"uploads", load.uploads}, {"disk_total", load.disk_total}, {"disk_available", load.disk_available},
-          {"applied", load.applied}, {"sent", load.sent},             {"received", load.received}};
+  return {{"uploads", load.uploads},
+          {"disk_total", load.disk_total},
+          {"disk_available", load.disk_available},
+          {"applied", load.applied},
+          {"sent", load.sent},
+          {"received", load.received}};
 }
 
 MemberLoad load_in(const nlohmann::json& pong) {
@@ -61,10 +65,12 @@ io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
   while (true) {
     Report own;
     if (sample_load_) own.load = sample_load_();
-    record(members_.self(), {.at = clock_.monotonic(),
-                             .sending = sending_->load(std::memory_order_relaxed),
-                             .leaving = leaving_,
-                             .identifies = true}, std::move(own));
+    record(members_.self(),
+           {.at = clock_.monotonic(),
+            .sending = sending_->load(std::memory_order_relaxed),
+            .leaving = leaving_,
+            .identifies = true},
+           std::move(own));
     const auto members = members_.members();
     forget_all_but(members);
     for (const auto& member : members) {
@@ -87,11 +93,15 @@ io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
     const auto pong = nlohmann::json::parse(response->result, nullptr, false);
     // Older versions do not send the fields "sending", "leaving" and "identifies".
     if (pong.is_object() && text_in(pong, "node") == id.value()) {
-      record(id, {.at = clock_.monotonic(),
-                  .sending = number_in(pong, "sending").value_or(0),
-                  .leaving = flag_in(pong, "leaving"),
-                  .identifies = flag_in(pong, "identifies")},
-             {.load = load_in(pong), .failed_pings = 0, .error = {}, .reverse_error = text_in(pong, "error").value_or("")});
+      record(id,
+             {.at = clock_.monotonic(),
+              .sending = number_in(pong, "sending").value_or(0),
+              .leaving = flag_in(pong, "leaving"),
+              .identifies = flag_in(pong, "identifies")},
+             {.load = load_in(pong),
+              .failed_pings = 0,
+              .error = {},
+              .reverse_error = text_in(pong, "error").value_or("")});
     }
   }
   if (!response) record_failure(id, response.error());

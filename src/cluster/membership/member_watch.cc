@@ -39,9 +39,10 @@ void MemberWatch::check() {
       contact = {.heard = true, .silent_checks = 0};
       if (was_down) log_.info("a member is responding again", {{"member", names.of(id)}, {"node", id}});
     } else if (!was_down && ++contact.silent_checks == max_silent_checks) {
-      log_.warn("a member is not responding",
-                {{"member", names.of(id)}, {"node", id}, {"address", member.record.addresses.peer},
-                 {"error", heartbeats_.report(member.id).error}});
+      log_.warn("a member is not responding", {{"member", names.of(id)},
+                                               {"node", id},
+                                               {"address", member.record.addresses.peer},
+                                               {"error", heartbeats_.report(member.id).error}});
     }
     contacts.emplace(member.id, contact);
   }

@@ -148,22 +148,22 @@ std::string status_json(const StatusInput& input) {
   Json members = Json::array();
   for (const auto& member : input.members) members.push_back(member_of(input, member));
   Json out = {{"cluster", input.cluster},
-                    {"self", input.self},
-                    {"members", std::move(members)},
-                    {"layout",
-                     {{"number", input.layout.number},
-                      {"members", input.layout.members},
-                      {"write_copies", input.layout.write_copies},
-                      {"revision", input.layout_mod}}},
-                    {"revision", input.newest},
-                    {"health", to_string(health_of(input))},
-                    {"under_replicated_blobs", under_replicated_blobs(input)},
-                    {"degraded", problems_of(input)},
-                    {"drift", drift_of(input)},
-                    {"balancing", input.balancing},
-                    {"metadata", object_of(input.metadata)},
-                    {"voters", voters_of(input)},
-                    {"history", history_of(input)}};
+              {"self", input.self},
+              {"members", std::move(members)},
+              {"layout",
+               {{"number", input.layout.number},
+                {"members", input.layout.members},
+                {"write_copies", input.layout.write_copies},
+                {"revision", input.layout_mod}}},
+              {"revision", input.newest},
+              {"health", to_string(health_of(input))},
+              {"under_replicated_blobs", under_replicated_blobs(input)},
+              {"degraded", problems_of(input)},
+              {"drift", drift_of(input)},
+              {"balancing", input.balancing},
+              {"metadata", object_of(input.metadata)},
+              {"voters", voters_of(input)},
+              {"history", history_of(input)}};
   if (input.bucket) describe_bucket(out, *input.bucket);
   return out.dump(-1, ' ', false, Json::error_handler_t::replace);
 }

@@ -1,6 +1,6 @@
 // BucketNode is the stateless node: its blobs are in buckets, and its metadata is in a commit log or in etcd. See
-// docs/design/stateless-nodes.md. Private to this module. Startup and shutdown are in bucket_node.cc, and status reports
-// and commands are in bucket_node_admin.cc.
+// docs/design/stateless-nodes.md. Private to this module. Startup and shutdown are in bucket_node.cc, and status
+// reports and commands are in bucket_node_admin.cc.
 #pragma once
 
 #include <atomic>

@@ -145,7 +145,8 @@ io::Task<Result<std::string>> BucketNode::adoption_operation(std::string verb) {
     co_return make_error(ErrorCode::precondition, "nothing is deleted while the metadata has the alarm \"" + alarm +
                                                       "\"; check the images, then run hansa cluster clear-alarm");
   }
-  auto work = verb == "adopt" ? adoption::adopt_changes(adoption_ports()) : adoption::remove_originals(adoption_ports());
+  auto work =
+      verb == "adopt" ? adoption::adopt_changes(adoption_ports()) : adoption::remove_originals(adoption_ports());
   HANSA_CO_TRY(const auto outcome, co_await std::move(work));
   std::string text;
   for (const std::string& line : outcome.lines) text += (text.empty() ? "" : "\n") + line;

@@ -18,7 +18,11 @@ using namespace std::chrono_literals;
 // One run of a node, on an empty disk.
 struct Pod {
   Pod(sim::World& world, sim::SimNetwork& network, sim::SimExecutor& executor, const std::string& node_id)
-      : id(node_id), clock(world, id), disk(world, id), random(world.random(id)), peer(network, io::NodeId(id), executor) {}
+      : id(node_id),
+        clock(world, id),
+        disk(world, id),
+        random(world.random(id)),
+        peer(network, io::NodeId(id), executor) {}
   std::string id;
   sim::SimClock clock;
   sim::SimDisk disk;

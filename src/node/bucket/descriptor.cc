@@ -80,6 +80,20 @@ io::Task<Result<std::optional<Descriptor>>> fetch_descriptor(object_store::Objec
                            ". Use the same settings as the other nodes, or another rootdirectory for a new registry");
 }
 
+std::string probe_key(const std::string& nonce) {
+  return std::string(hansa_directory) + "access-check-" + nonce;
+}
+
+io::Task<Result<bool>> has_conditional_writes(object_store::ObjectStore& store, std::string key) {
+  const io::SharedBytes text = io::share_bytes("test\n");
+  HANSA_CO_CHECK(co_await store.put(key, text, object_store::ObjectKind::metadata));
+  const auto created = co_await store.create(key, text);
+  HANSA_CO_CHECK(co_await store.remove(key));
+  if (created || created.error().code == ErrorCode::unsupported) co_return false;
+  if (created.error().code == ErrorCode::exists) co_return true;
+  co_return created.error();
+}
+
 // A route is "/NAME". The prefix keeps a route named "/default" apart from the default store.
 std::string marker_of(const std::string& store) {
   return store.starts_with('/') ? "route-" + store.substr(1) : store;
@@ -125,7 +139,7 @@ io::Task<Result<bool>> has_objects(object_store::ObjectStore& store, std::string
 }
 
 io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random& random) {
-  const std::string key = std::string(hansa_directory) + "access-check-" + random.hex(access_probe_id_bytes);
+  const std::string key = probe_key(random.hex(access_probe_id_bytes));
   // Some servers create a missing bucket on the first write, which would hide a misspelled name.
   HANSA_CO_CHECK(co_await has_objects(store, key));
   HANSA_CO_CHECK(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::content));
@@ -156,26 +170,25 @@ io::Task<Result<std::optional<Descriptor>>> read_descriptor(object_store::Object
 io::Task<Result<Descriptor>> create_descriptor(object_store::ObjectStore& store, Descriptor proposed) {
   const std::string key(descriptor_key);
   const io::SharedBytes text = io::share_bytes(encode_descriptor(proposed));
-  auto created = co_await store.create(key, text);
-  // The commit log tests its own conditional writes. With the metadata elsewhere, the bucket may lack them.
-  if (proposed.metadata.kind != "bucket") {
-    if (created) created = co_await store.create(key, text);
-    if (created || created.error().code == ErrorCode::unsupported) {
-      HANSA_CO_TRY(const auto present, co_await fetch_descriptor(store, proposed.metadata));
-      if (!present) HANSA_CO_CHECK(co_await store.put(key, text, object_store::ObjectKind::metadata));
-      HANSA_CO_CHECK(co_await io::sleep_for(descriptor_settle_time));
-    }
+  // The descriptor is never changed, so it must not put the log in a bucket that cannot hold one.
+  HANSA_CO_TRY(const bool conditional, co_await has_conditional_writes(store, probe_key(proposed.cluster)));
+  if (!conditional && proposed.metadata.kind == "bucket") {
+    co_return make_error(ErrorCode::unsupported, Subject::config,
+                         store.location("") +
+                             " has no create-only writes, which a commit log needs; keep the metadata in DynamoDB "
+                             "(storage.cacheDriver) or etcd (cluster.metadata.etcd) instead");
+  }
+  if (conditional) {
+    const auto created = co_await store.create(key, text);
+    if (!created && created.error().code != ErrorCode::exists) co_return created.error();
+  } else {
+    HANSA_CO_TRY(const auto present, co_await fetch_descriptor(store, proposed.metadata));
+    if (!present) HANSA_CO_CHECK(co_await store.put(key, text, object_store::ObjectKind::metadata));
+    HANSA_CO_CHECK(co_await io::sleep_for(descriptor_settle_time));
   }
   HANSA_CO_TRY(auto descriptor, co_await fetch_descriptor(store, proposed.metadata));
   if (descriptor) co_return *std::move(descriptor);
-  if (created || created.error().code == ErrorCode::exists) {
-    co_return make_error(ErrorCode::unavailable, "another node is still writing " + store.location(key));
-  }
-  Error error = std::move(created).error();
-  if (error.code == ErrorCode::unsupported) {
-    error.message += "; keep the metadata in DynamoDB (storage.cacheDriver) or etcd (cluster.metadata.etcd) instead";
-  }
-  co_return error;
+  co_return make_error(ErrorCode::unavailable, "another node is still writing " + store.location(key));
 }
 
 io::Task<Result<void>> register_stores(Descriptor descriptor,

@@ -57,23 +57,23 @@ PeerGroup::PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, cat
       members_(std::move(members)),
       heartbeats_(*parts.ports.peers, *members_, parts.ports.clock, [this] { return sample_load(); }),
       watch_(*members_, heartbeats_, parts.ports.log),
-      member_({.store = parts.store,
-               .catalog = parts.catalog,
-               .members = *members_,
-               .heartbeats = heartbeats_,
-               .clock = parts.ports.clock,
-               .log = parts.ports.log},
-              std::move(record),
-              {.lease_ttl = parts.options.bucket->etcd_lease,
-               .cleanup_interval = parts.options.bucket->cleanup_interval}),
+      member_(
+          {.store = parts.store,
+           .catalog = parts.catalog,
+           .members = *members_,
+           .heartbeats = heartbeats_,
+           .clock = parts.ports.clock,
+           .log = parts.ports.log},
+          std::move(record),
+          {.lease_ttl = parts.options.bucket->etcd_lease, .cleanup_interval = parts.options.bucket->cleanup_interval}),
       exchange_(parts.ports.disk, parts.ports.random, parts.ports.log, *parts.ports.peers, *members_, parts.store,
                 parts.options.root),
       requests_(std::make_shared<RunningRequests>()) {
   if (parts.ports.traffic == nullptr) return;
   const std::string& id = members_->self().value();
-  traffic_ = std::make_unique<TrafficWatch>(parts.ports.clock, *parts.ports.traffic,
-                                            TrafficWatch::Self{.id = id, .boot = id},
-                                            [this] { return traffic_of_others(); });
+  traffic_ =
+      std::make_unique<TrafficWatch>(parts.ports.clock, *parts.ports.traffic, TrafficWatch::Self{.id = id, .boot = id},
+                                     [this] { return traffic_of_others(); });
 }
 
 void PeerGroup::serve(registry::RegistryService& registry) {

@@ -1,0 +1,101 @@
+// Reloads the configuration, the passwords, the certificates and the log files of a running server.
+#include <utility>
+
+#include "server/application.h"
+#include "server/auth_settings.h"
+
+namespace hansa::server {
+namespace {
+
+// Returns whether the configurations differ in a setting that a reload cannot change.
+bool needs_restart(const config::Config& a, const config::Config& b) {
+  const auto tls = [](const config::Config& c) { return c.http.tls.value_or(http::TlsFiles{}); };
+  const bool same_tls =
+      tls(a).certificate == tls(b).certificate && tls(a).key == tls(b).key && tls(a).client_ca == tls(b).client_ca;
+  config::Storage storage = b.storage;
+  storage.hydrate_blobs = a.storage.hydrate_blobs;
+  return a.storage != storage || a.http.address != b.http.address || a.http.port != b.http.port ||
+         a.http.allow_origin != b.http.allow_origin || a.http.external_url != b.http.external_url ||
+         a.http.transfer_timeout != b.http.transfer_timeout || a.http.limits != b.http.limits || !same_tls ||
+         a.log_output != b.log_output || a.audit_output != b.audit_output || a.metrics_path != b.metrics_path ||
+         a.scrub_interval != b.scrub_interval || a.http.shutdown_timeout != b.http.shutdown_timeout ||
+         a.cluster != b.cluster;
+}
+
+// Returns whether applying `fresh` without a restart would remove all access rules, admit all clients, or lock out all
+// users. The users of `fresh` may depend on its TLS settings, which a reload does not change, and a partly written file
+// may lack any of these sections.
+bool auth_change_needs_restart(const config::Http& now, const config::Http& fresh) {
+  if (now.policy != nullptr && fresh.policy == nullptr) return true;
+  if (!fresh.htpasswd.empty() || now.client_certificates()) return false;
+  const bool had_login = !now.htpasswd.empty();
+  return had_login && (fresh.policy == nullptr || fresh.client_certificates());
+}
+
+}  // namespace
+
+void Application::watch_files() {
+  watch_->add({config_.file, config_.http.htpasswd});
+  if (config_.http.tls) {
+    watch_->add({config_.http.tls->certificate, config_.http.tls->key, config_.http.tls->client_ca});
+  }
+}
+
+void Application::reload() {
+  static_cast<void>(watch_->rescan());  // Record the file states first, so that a change during the reload is detected.
+  bool all_read = true;
+  if (!config_.file.empty()) {
+    auto fresh = config::load(config_.file);
+    all_read = fresh.has_value();
+    if (!fresh) {
+      log_.error("failed to reload the configuration; keeping the previous one", {{"error", fresh.error().message}});
+    } else {
+      if (needs_restart(config_, *fresh)) {
+        log_.warn("some configuration changes take effect only after a restart", {{"path", config_.file}});
+      }
+      if (auth_change_needs_restart(config_.http, fresh->http)) {
+        log_.error(
+            "the new authentication settings need a restart; keeping the previous users and permissions, because a "
+            "partial change could grant too much access or lock out all users",
+            {{"path", config_.file}});
+      } else {
+        config_.http.policy = fresh->http.policy;
+        config_.http.realm = fresh->http.realm;
+        config_.http.htpasswd = fresh->http.htpasswd;
+        config_.http.fail_delay = fresh->http.fail_delay;
+      }
+      hydrate_blobs_ = config_.storage.hydrate_blobs = fresh->storage.hydrate_blobs;
+      config_.log_level = fresh->log_level;
+      log_.set_level(config_.log_level);
+    }
+  }
+  watch_files();  // The password file may have a new path. Watch it before reading it.
+  if (auto settings = auth_settings(config_, log_)) {
+    authenticator_->replace(std::move(*settings));
+  } else {
+    all_read = false;
+    log_.error("failed to reload the password file; keeping the previous users", {{"error", settings.error().message}});
+  }
+  if (config_.http.tls) {
+    const auto reloaded = server_->reload_tls();
+    if (reloaded) {
+      record_certificates();
+    } else {
+      all_read = false;
+      log_.error("failed to reload the TLS certificate; keeping the previous one",
+                 {{"error", reloaded.error().message}});
+    }
+  }
+  if (all_read) log_.info("loaded new configuration settings", {{"path", config_.file}});
+}
+
+void Application::reopen_logs() {
+  for (ServerLog* log : {&log_, audit_.get()}) {
+    if (log == nullptr) continue;
+    if (const auto reopened = log->reopen(); !reopened) {
+      log_.error("failed to reopen the log file", {{"error", reopened.error().message}});
+    }
+  }
+}
+
+}  // namespace hansa::server
