@@ -30,7 +30,8 @@ std::optional<std::uint64_t> size_if_matching(const io::HttpAnswer& answer,
   if (answer.status != 206 || !range) return std::nullopt;
   const std::string_view sent = io::find_header(answer.headers, "Content-Range").value_or("");
   const auto size = http::parse_decimal(sent.substr(sent.find('/') + 1));
-  if (!size || range->offset >= *size) return std::nullopt;
+  // Azurite answers a range that begins at the end with 206 and no bytes. The caller reports that as out of range.
+  if (!size || range->offset >= *size) return size;
   const std::uint64_t last = range->offset + std::min(range->length, *size - range->offset) - 1;
   if (!sent.starts_with("bytes " + std::to_string(range->offset) + "-" + std::to_string(last) + "/")) {
     return std::nullopt;
@@ -83,7 +84,7 @@ Result<object_store::ObjectBody> object_body(io::HttpAnswer answer, std::optiona
                                               ") has no size or not the requested range; check for a proxy that "
                                               "changes responses");
   }
-  if (range && range->offset >= *size) return make_error(ErrorCode::range, "the object is empty");
+  if (range && range->offset >= *size) return make_error(ErrorCode::range, "the range begins after the last byte");
   return object_store::ObjectBody{.object_size = *size, .bytes = std::move(answer.body)};
 }
 
