@@ -1,25 +1,16 @@
-// Real ports for the tests of a driver, and a loopback server that stands in for services that have no emulator.
+// TestPorts with a loopback server that stands in for every outside host, for services whose addresses are fixed.
 #pragma once
 
-#include <gtest/gtest.h>
-#include <unistd.h>
-
-#include <atomic>
-#include <cstdio>
-#include <fstream>
 #include <functional>
-#include <map>
-#include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
 #include "cloud/exchange.h"
-#include "http/curl/testing/client_fixture.h"
+#include "cloud/testing/test_ports.h"
 #include "http/testing/socket_client.h"
-#include "io/asio/posix_disk.h"
-#include "object_store/driver_ports.h"
 
 namespace hansa::cloud::testing {
 
@@ -38,15 +29,11 @@ struct SeenRequest {
 };
 
 // Requests to 127.0.0.1 are sent as they are. All others reach the loopback server, which calls `respond`.
-class DriverFixture final : private io::HttpClient, private io::Clock {
+class DriverFixture final : public TestPorts, private io::HttpClient {
  public:
-  DriverFixture() = default;
-  ~DriverFixture() override {
-    for (const std::string& path : files_) std::remove(path.c_str());
-  }
-
   object_store::DriverPorts ports() {
-    return {*this, *disk_, *this, net.random(), log_, [this](const std::string& name) { return environment[name]; }};
+    const object_store::DriverPorts real = TestPorts::ports();
+    return {*this, real.disk, real.clock, real.random, real.log, real.environment};
   }
   void respond_with(std::function<Response(const SeenRequest&)> respond) {
     const MutexLock lock(mutex_);
@@ -57,16 +44,6 @@ class DriverFixture final : private io::HttpClient, private io::Clock {
     const MutexLock lock(mutex_);
     return std::exchange(seen_, {});
   }
-  void advance_clock(io::Duration duration) { offset_ = offset_.load() + duration; }
-  // Writes or replaces a temporary file and returns its path.
-  std::string write_file(const std::string& name, const std::string& text) {
-    files_.push_back(::testing::TempDir() + "hansa_" + std::to_string(::getpid()) + "_" + name);
-    std::ofstream(files_.back()) << text;
-    return files_.back();
-  }
-
-  http::curl::test::ClientFixture net;
-  std::map<std::string, std::string> environment;
 
  private:
   io::Task<Result<io::HttpAnswer>> send(io::HttpExchange request) override {
@@ -77,9 +54,6 @@ class DriverFixture final : private io::HttpClient, private io::Clock {
     }
     return net.client().send(std::move(request));
   }
-  io::WallTime wall() const override { return clock_->wall() + offset_.load(); }
-  io::MonotonicTime monotonic() const override { return clock_->monotonic() + offset_.load(); }
-  io::BootTime boot() const override { return {clock_->boot().since_boot + offset_.load()}; }
 
   Response record(SeenRequest request) {
     const MutexLock lock(mutex_);
@@ -97,11 +71,6 @@ class DriverFixture final : private io::HttpClient, private io::Clock {
     co_return response;
   }
 
-  const std::unique_ptr<io::Clock> clock_ = io::asio::real_clock();
-  std::atomic<io::Duration> offset_{};
-  const std::unique_ptr<io::Disk> disk_ = io::asio::posix_disk();
-  NullLogger log_;
-  std::vector<std::string> files_;
   Mutex mutex_;
   std::function<Response(const SeenRequest&)> respond_ HANSA_GUARDED_BY(mutex_);
   std::vector<SeenRequest> seen_ HANSA_GUARDED_BY(mutex_);

@@ -25,7 +25,7 @@ using ::testing::Not;
 constexpr const char* development_key =
     "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==";
 
-Settings settings_of(AzureSettings driver, std::string root = "root/") {
+Settings settings_of(AzureSettings driver, std::string root = "zot/") {
   Settings settings;
   settings.driver = std::move(driver);
   settings.root = std::move(root);
@@ -170,12 +170,12 @@ TEST_F(AzureCredentialsTest, AClientSecretIsExchangedAtTheAuthorityOfTheRealm) {
   const auto seen = requests_of_create();
   EXPECT_EQ(seen.at(0).url, "https://login.microsoftonline.us/tenant/oauth2/v2.0/token");
   EXPECT_EQ(seen.at(0).form("client_secret"), "a&b");
-  EXPECT_EQ(seen.at(1).url, "https://account.blob.core.usgovcloudapi.net/images/root/key");
+  EXPECT_EQ(seen.at(1).url, "https://account.blob.core.usgovcloudapi.net/images/zot/key");
   EXPECT_EQ(seen.at(1).header("Authorization"), "Bearer token");
   EXPECT_EQ(seen.at(1).header("Content-MD5"), "DMF1ucDxtqgxw5niaXcmYQ==");
   EXPECT_EQ(requests_of_create().size(), 1U);
 
-  driver.advance_clock(1h);
+  driver.clock.advance(1h);
   driver.respond_with([](const SeenRequest&) {
     return cloud::Response{401, {}, R"({"error":"invalid_client","error_description":"AADSTS7000222: expired"})"};
   });
@@ -204,7 +204,7 @@ TEST_F(AzureCredentialsTest, TheDefaultChainPrefersASecretThenAWorkloadIdentityT
   EXPECT_EQ(request.url, "https://login.test/tenant/oauth2/v2.0/token");
   EXPECT_EQ(request.form("client_assertion"), "old");
   driver.write_file("token", "new");
-  driver.advance_clock(50min);
+  driver.clock.advance(50min);
   EXPECT_EQ(requests_of_create().at(0).form("client_assertion"), "new");
 
   driver.environment["AZURE_CLIENT_SECRET"] = "secret";
@@ -219,7 +219,7 @@ TEST_F(AzureCredentialsTest, ACachedTokenOfTheMetadataServiceIsRenewedBeforeItsR
   });
   open();
   requests_of_create();
-  driver.advance_clock(50min);
+  driver.clock.advance(50min);
   EXPECT_EQ(requests_of_create().size(), 2U);
 }
 
@@ -232,6 +232,14 @@ TEST_F(AzureCredentialsTest, AnIdentitySignsUrlsWithOneDelegationKey) {
   const auto seen = driver.take_requests();
   ASSERT_EQ(seen.size(), 2U);
   EXPECT_EQ(seen[1].parameter("comp"), "userdelegationkey");
+
+  driver.clock.advance(7h);
+  driver.respond_with([](const SeenRequest& request) {
+    if (request.url.ends_with("/token")) return microsoft(request);
+    return cloud::Response{403, {{"x-ms-error-code", "AuthorizationPermissionMismatch"}}, ""};
+  });
+  EXPECT_THAT(outcome(driver.net.run(store->presign_get("key", 5min))),
+              AllOf(StartsWith("unsupported"), HasSubstr("Storage Blob Delegator")));
 }
 
 TEST_F(AzureCredentialsTest, CreateIsNotRetriedAndForeignAnswersProveNothing) {

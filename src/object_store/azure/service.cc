@@ -16,6 +16,7 @@ namespace {
 // A URL ends with its key, so the key is requested for both of these periods together.
 constexpr io::Duration delegation_key_use = std::chrono::hours(6);
 constexpr io::Duration max_delegated_lifetime = std::chrono::days(1);
+constexpr io::Duration delegation_refusal_use = std::chrono::minutes(2);
 
 }  // namespace
 
@@ -83,8 +84,9 @@ io::Task<Error> Service::explain(const Call& call, io::HttpAnswer answer) {
 io::Task<Result<io::HttpAnswer>> Service::open_once(const Call& call) {
   HANSA_CO_TRY(io::HttpAnswer answer, co_await send(call));
   if (!cloud::is_success(answer.status)) co_return co_await explain(call, std::move(answer));
-  // A web server at a wrong address must not pass for a store that has accepted a write.
-  if (!io::find_header(answer.headers, "x-ms-request-id")) co_return foreign_response(call.resource);
+  // A web server at a wrong address must not pass for the store. Azurite omits the header for a delegation key.
+  if (!call.resource.empty() && !io::find_header(answer.headers, "x-ms-request-id"))
+    co_return foreign_response(call.resource);
   co_return answer;
 }
 
@@ -124,7 +126,9 @@ io::Task<Result<std::string>> Service::signed_url(std::string resource, io::Dura
   if (const auto* shared = std::get_if<SharedKey>(&account_.credentials)) {
     key.bytes = shared->bytes;
   } else {
-    HANSA_CO_TRY(key, co_await delegation_key_.get());
+    HANSA_CO_TRY(Delegation delegation, co_await delegation_key_.get());
+    if (!delegation.refusal.empty()) co_return make_error(ErrorCode::unsupported, std::move(delegation.refusal));
+    key = std::move(delegation.key);
     lifetime = std::min(lifetime, max_delegated_lifetime);
   }
   const io::WallTime now = ports_.clock.wall();
@@ -151,7 +155,7 @@ io::Task<Result<cloud::AccessToken>> Service::fetch_token() {
   co_return co_await cloud::request_token(ports_, cloud::form_request(application.token_url, form));
 }
 
-io::Task<Result<cloud::Expiring<SasKey>>> Service::fetch_delegation_key() {
+io::Task<Result<cloud::Expiring<Service::Delegation>>> Service::fetch_delegation_key() {
   const io::WallTime now = ports_.clock.wall();
   const std::string body = "<?xml version=\"1.0\" encoding=\"utf-8\"?><KeyInfo><Start>" +
                            cloud::format_rfc3339(now - clock_skew_allowance) + "</Start><Expiry>" +
@@ -164,13 +168,14 @@ io::Task<Result<cloud::Expiring<SasKey>>> Service::fetch_delegation_key() {
             .body = io::share_bytes(body)};
   const auto response = co_await fetch(std::move(call));
   if (!response && response.error().code == ErrorCode::denied) {
-    co_return make_error(ErrorCode::unsupported, "signing URLs needs the role Storage Blob Delegator on the account: " +
-                                                     response.error().message);
+    const std::string refusal =
+        "signing URLs needs the role Storage Blob Delegator on the account: " + response.error().message;
+    co_return cloud::Expiring<Delegation>{{{}, refusal}, now + delegation_refusal_use};
   }
   if (!response) co_return response.error();
   auto key = parse_delegation_key(response->body);
   if (!key) co_return foreign_response("");
-  co_return cloud::Expiring<SasKey>{std::move(*key), now + delegation_key_use};
+  co_return cloud::Expiring<Delegation>{{std::move(*key), {}}, now + delegation_key_use};
 }
 
 }  // namespace hansa::object_store::azure

@@ -41,18 +41,24 @@ class Service {
   io::Task<Result<std::string>> signed_url(std::string resource, io::Duration lifetime);
 
  private:
+  // A refusal is cached like a key, so that an identity without the role does not ask again for every download.
+  struct Delegation {
+    SasKey key;
+    std::string refusal;
+  };
+
   io::Task<Result<io::HttpAnswer>> send(const Call& call);
   io::Task<Result<io::HttpAnswer>> open_once(const Call& call);
   io::Task<Error> explain(const Call& call, io::HttpAnswer answer);
   io::Task<Result<cloud::AccessToken>> fetch_token();
-  io::Task<Result<cloud::Expiring<SasKey>>> fetch_delegation_key();
+  io::Task<Result<cloud::Expiring<Delegation>>> fetch_delegation_key();
 
   const DriverPorts ports_;
   const Account account_;
   const std::string section_;
   const std::string user_agent_;
   cloud::CredentialCache<std::string> token_;
-  cloud::CredentialCache<SasKey> delegation_key_;
+  cloud::CredentialCache<Delegation> delegation_key_;
 };
 
 }  // namespace hansa::object_store::azure

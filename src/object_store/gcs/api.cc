@@ -1,6 +1,7 @@
 #include "object_store/gcs/api.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "cloud/json_fields.h"

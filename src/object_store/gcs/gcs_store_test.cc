@@ -26,7 +26,7 @@ using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-Settings settings_of(GcsSettings driver, std::string root = "root/") {
+Settings settings_of(GcsSettings driver, std::string root = "zot/") {
   Settings settings;
   settings.driver = std::move(driver);
   settings.root = std::move(root);
@@ -117,7 +117,7 @@ class GcsCredentialsTest : public ::testing::Test {
       return {200, {}, R"({"accessToken":"second","expireTime":"2100-01-01T00:00:00Z"})"};
     }
     if (request.header("Authorization").empty()) return {401, {}, "Anonymous caller"};
-    return {200, {}, R"({"name":"root/key","size":"1","generation":"7"})"};
+    return {200, {}, R"({"name":"zot/key","size":"1","generation":"7"})"};
   }
   void fail_storage(cloud::Response response) {
     driver.respond_with([response](const SeenRequest& request) {
@@ -179,13 +179,13 @@ TEST_F(GcsCredentialsTest, AKeyFileIsExchangedForATokenThatIsReusedAndRenewed) {
   const json claims = json::parse(decode_base64url(jwt.substr(first + 1, last - first - 1)));
   EXPECT_EQ(cloud::json_text(claims, "iss"), "sa@project.test");
   EXPECT_EQ(cloud::json_text(claims, "aud"), seen[0].url);
-  EXPECT_EQ(seen[1].url, "https://storage.googleapis.com/storage/v1/b/images/o/root%2Fkey");
+  EXPECT_EQ(seen[1].url, "https://storage.googleapis.com/storage/v1/b/images/o/zot%2Fkey");
   EXPECT_EQ(seen[1].header("Authorization"), "Bearer first");
 
-  EXPECT_THAT(must(presign()), AllOf(StartsWith("https://storage.googleapis.com/images/root/a%20b?X-Goog-Algorithm="),
+  EXPECT_THAT(must(presign()), AllOf(StartsWith("https://storage.googleapis.com/images/zot/a%20b?X-Goog-Algorithm="),
                                      HasSubstr("Credential=sa%40project.test"), HasSubstr("Expires=300")));
   EXPECT_EQ(requests_of_head().size(), 1U);
-  driver.advance_clock(50min);
+  driver.clock.advance(50min);
   EXPECT_EQ(requests_of_head().size(), 2U);
   EXPECT_FALSE(must(driver.net.run(store->is_public("key"))));
 }
@@ -220,7 +220,7 @@ TEST_F(GcsCredentialsTest, AWorkloadIdentityRereadsItsFileAndImpersonates) {
   EXPECT_THAT(must(presign()), HasSubstr("Credential=sa%40project.test"));
   EXPECT_EQ(driver.take_requests().at(0).header("Authorization"), "Bearer first");
   driver.write_file("token", "new");
-  driver.advance_clock(25h);
+  driver.clock.advance(25h);
   EXPECT_EQ(requests_of_head().at(0).form("subject_token"), "new");
 }
 
@@ -254,10 +254,10 @@ TEST_F(GcsCredentialsTest, RefusalsQuoteTheProviderAndARejectedTokenIsReplaced) 
   });
   EXPECT_THAT(head(),
               AllOf(StartsWith("unauthenticated"), HasSubstr("storageDriver.credentials"), HasSubstr("revoked")));
-  driver.advance_clock(2s);
+  driver.clock.advance(2s);
   fail_storage({403, {}, R"({"error":{"message":"no storage.objects.get access"}})"});
-  EXPECT_THAT(head(), AllOf(StartsWith("denied"), HasSubstr("gs://images/root/key"), HasSubstr("storage.objects.get")));
-  driver.advance_clock(2s);
+  EXPECT_THAT(head(), AllOf(StartsWith("denied"), HasSubstr("gs://images/zot/key"), HasSubstr("storage.objects.get")));
+  driver.clock.advance(2s);
   fail_storage({401, {}, ""});
   EXPECT_THAT(head(), StartsWith("unauthenticated"));
   driver.take_requests();
@@ -274,7 +274,7 @@ TEST_F(GcsCredentialsTest, OnlyCreateIsNotRetriedAndForeignAnswersProveNothing) 
   EXPECT_THAT(head(), StartsWith("unavailable"));
   EXPECT_EQ(driver.take_requests().size(), 4U);
 
-  fail_storage({404, {}, "No such object: images/root/key"});
+  fail_storage({404, {}, "No such object: images/zot/key"});
   EXPECT_THAT(head(), StartsWith("not_found"));
   EXPECT_EQ(driver.take_requests().size(), 1U);
   fail_storage({404, {}, "<html>"});

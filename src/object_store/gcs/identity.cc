@@ -1,6 +1,7 @@
 #include "object_store/gcs/identity.h"
 
 #include <initializer_list>
+#include <nlohmann/json.hpp>
 #include <string_view>
 #include <utility>
 
