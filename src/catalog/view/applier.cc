@@ -3,6 +3,23 @@
 #include "catalog/view/interning.h"
 
 namespace hansa::catalog {
+namespace {
+
+// Stands in for a manifest record that cannot be decoded. Its references stay unloaded, so nothing that it may
+// reference is swept (H15).
+ManifestRecord unreadable_manifest() {
+  ManifestRecord record;
+  record.details_in_body = true;
+  return record;
+}
+
+}  // namespace
+
+// Stops the sweep of the repository until the tables are rebuilt, because the record may protect any of its content.
+Result<void> Applier::skip_unreadable(std::int64_t repository) {
+  deltas_[repository].unloaded += 1;
+  return {};
+}
 
 Result<void> Applier::change(const meta::Change& change) {
   const KeyParts parts = split_key(change.now.key);
@@ -18,7 +35,9 @@ Result<void> Applier::change(const meta::Change& change) {
   deltas_.try_emplace(repository);
   if (parts.kind == KeyKind::delete_guard) return {};  // The row now exists, and finish() updates `touched`.
   if (parts.kind == KeyKind::tag) return tag(change, repository, parts.rest);
-  HANSA_TRY(const oci::Digest digest, oci::Digest::parse(parts.rest));
+  const auto parsed = oci::Digest::parse(parts.rest);
+  if (!parsed) return skip_unreadable(repository);
+  const oci::Digest& digest = *parsed;
   if (parts.kind == KeyKind::link) return link(change, repository, digest);
   if (parts.kind == KeyKind::tombstone) return tombstone(change, repository, digest);
   return manifest(change, repository, digest);
@@ -34,7 +53,7 @@ Result<void> Applier::finish() {
 
 Result<void> Applier::manifest(const meta::Change& change, std::int64_t repository, const oci::Digest& digest) {
   if (change.deleted) return manifest_removed(repository, digest);
-  HANSA_TRY(const ManifestRecord record, decode_manifest(change.now.value));
+  const ManifestRecord record = decode_manifest(change.now.value).value_or(unreadable_manifest());
   HANSA_TRY(const ParentRow parent, ensure_parent(repository, digest, change.now.key, record));
   const bool rebuilding = change.now.mod < revision_;  // The view is being built from existing records.
   HANSA_TRY(auto update, connection_.prepare("UPDATE catalog_holder SET manifest_create=?2, manifest_mod=?3, "
@@ -73,7 +92,9 @@ Result<void> Applier::tombstone(const meta::Change& change, std::int64_t reposit
     deltas_[repository].tombstones -= 1;
     if (parent.manifest_create == 0) return drop_parent(repository, id, parent);
   } else {
-    HANSA_TRY(const ManifestTombstone record, decode_tombstone(change.now.value));
+    ManifestTombstone unreadable;
+    unreadable.manifest = unreadable_manifest();
+    const ManifestTombstone record = decode_tombstone(change.now.value).value_or(std::move(unreadable));
     std::string manifest_key("manifest");
     manifest_key.append(std::string_view(change.now.key).substr(std::string_view("grave").size()));  // Stored name.
     HANSA_TRY(parent, ensure_parent(repository, digest, manifest_key, record.manifest));
@@ -242,8 +263,9 @@ Result<void> Applier::tag(const meta::Change& change, std::int64_t repository, s
     HANSA_CHECK(remove.run());
     return tag_lost(repository, old_digest, old_mod);
   }
-  HANSA_TRY(const TagRecord record, decode_tag(change.now.value));
-  HANSA_TRY(const std::int64_t digest, intern_digest(record.digest));
+  const auto record = decode_tag(change.now.value);
+  if (!record) return skip_unreadable(repository);
+  HANSA_TRY(const std::int64_t digest, intern_digest(record->digest));
   if (old_digest == 0) deltas_[repository].tags += 1;
   HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_tag(repo, name, digest, mod) "
                                           "VALUES(?1, ?2, ?3, ?4)"));
@@ -278,7 +300,8 @@ Result<void> Applier::link(const meta::Change& change, std::int64_t repository, 
     remove.bind(1, id).bind(2, repository);
     return remove.run();
   }
-  HANSA_TRY(const LinkRecord record, decode_link(change.now.value));
+  // An unreadable link still protects its blob.
+  const LinkRecord record = decode_link(change.now.value).value_or(LinkRecord{});
   if (!record.gone) deltas_[repository].links += 1;
   HANSA_TRY(auto put, connection_.prepare("INSERT OR REPLACE INTO catalog_link(digest, repo, mod, size, gone) "
                                           "VALUES(?1, ?2, ?3, ?4, ?5)"));

@@ -1,4 +1,7 @@
 // Applies one ChangeSet to the view's tables (see View). An Applier lives for one View::apply() call.
+//
+// A record that cannot be decoded is not an error here, because it would stop the view of every node for good. Only
+// the requests that read the record fail.
 #pragma once
 
 #include <functional>
@@ -47,6 +50,7 @@ class Applier {
   Result<void> tag(const meta::Change& change, std::int64_t repo, std::string_view name);
   Result<void> tag_lost(std::int64_t repo, std::int64_t digest, Revision tag_mod);
   Result<void> link(const meta::Change& change, std::int64_t repo, const oci::Digest& digest);
+  Result<void> skip_unreadable(std::int64_t repo);
 
   Result<std::int64_t> intern_repo(std::string_view name);
   Result<std::int64_t> intern_digest(const oci::Digest& digest);

@@ -44,6 +44,20 @@ TEST(View, LargeManifestsProtectTheirBlobs) {
   EXPECT_TRUE(fixture.now().unloaded(10)->empty());
 }
 
+TEST(View, AnUnreadableRecordIsAppliedAndStopsTheSweepOfItsRepository) {
+  for (const std::string& key :
+       {keys::manifest(name("app"), digest("unreadable")), keys::tombstone(name("app"), digest("unreadable")),
+        keys::tag(name("app"), oci::Tag::parse("v").value())}) {
+    Fixture fixture;
+    fixture.link("app", "stray");
+    fixture.tick(20);
+    ASSERT_EQ(fixture.candidates("app").size(), 1U);
+    const meta::Commit commit{.operation = "op", .compares = {}, .puts = {{key, "not a record"}}, .deletes = {}};
+    EXPECT_FALSE(fixture.conflicts(Plan{.commit = commit, .supply = std::nullopt})) << key;
+    EXPECT_TRUE(fixture.candidates("app").empty()) << key;
+  }
+}
+
 TEST(View, AfterARebuildOnlyOldTombstonesAreSweptUntilTheBodiesAreRead) {
   Fixture fixture;
   fixture.link("app", "stray");
