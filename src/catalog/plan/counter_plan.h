@@ -20,7 +20,9 @@ inline constexpr std::size_t max_folded = 32;  // Folded batch ids kept per node
 // Limits per fold, chosen so that it fits in one commit.
 inline constexpr std::size_t max_fold_batches = 25;
 inline constexpr std::size_t max_fold_repositories = 60;
-inline constexpr std::size_t max_fold_bytes = 192 * 1024;  // No further repository is added once this size is reached.
+// No further repository is added once this size is reached. meta::max_commit_bytes must also hold the statistics of the
+// last repository (164 KiB), the rest of a batch (64 KiB), and the keys and the records of folded batches (70 KiB).
+inline constexpr std::size_t max_fold_bytes = 80 * 1024;
 
 using PullsByRepository = std::map<std::string, PullCounts>;
 
