@@ -32,6 +32,9 @@ foreach(module IN LISTS HANSA_MODULES)
     if(module MATCHES "^(cloud|aws|object_store/.*|meta/dynamodb)$")
       list(APPEND libraries hansa_http_curl)  # These tests call real servers.
     endif()
+    if(module STREQUAL "meta/dynamodb")
+      list(APPEND libraries hansa_object_store_s3)  # A store on a table keeps its checkpoints in a bucket.
+    endif()
     hansa_add_test_program(${module} "${files}" ${libraries})
   endif()
 endforeach()

@@ -48,7 +48,7 @@ void Sender::observe(const std::vector<BatchResult>& batches) {
   for (const BatchResult& batch : batches) {
     if (batch.id == flight_.id) flight_.results = batch.operations;
   }
-  // The holders of leases must learn at once that they have ended, even while a batch is in flight.
+  // The users of leases must learn at once that they have ended, even while a batch is in flight.
   if (view_.ready() && node_lease_ != 0 && !view_.state().node_leases.contains(node_lease_)) leases_->end_all();
   wakeup_.notify();
 }

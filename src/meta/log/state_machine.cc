@@ -117,10 +117,10 @@ class Machine {
       if (put.lease != 0) state_.leased_keys[put.key] = put.lease;
     }
     for (const std::string& key : commit.deletes) {
+      state_.leased_keys.erase(key);
       HANSA_TRY(const KeyValue record, current(key));
       if (key == head_key || record.version == 0) continue;
       changes[key] = {.now = {.key = key, .value = {}, .mod = revision}, .deleted = true};
-      state_.leased_keys.erase(key);
     }
     HANSA_TRY(Change head, put_change(std::string(head_key), head_value(commit.operation, changes.size())));
     changes[std::string(head_key)] = std::move(head);

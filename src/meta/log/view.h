@@ -4,7 +4,8 @@
 // The view is ready when it has been checked against the log and has reached its end once. Until then, and again during
 // a reload, it serves no reads and notifies no subscribers, so that neither sees it go back.
 //
-// Thread safety: read(), sums(), follow(), copy_to() and ready() are thread-safe. Call the rest on the store's executor.
+// Thread safety: read(), sums(), follow(), copy_to() and ready() are thread-safe. Call the others on the store's
+// executor.
 #pragma once
 
 #include <atomic>

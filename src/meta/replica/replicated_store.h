@@ -25,8 +25,8 @@ struct StoreHealth {
   Revision target = 0;        // The newest known revision. The view has caught up when `applied` equals it.
   bool loading = false;       // The view is being reloaded.
   std::uint64_t loaded_keys = 0;
-  // The active alarm, or empty. "rewound" means that the store was rolled back or restored. Only on etcd, "foreign" means
-  // that another program writes under the prefix, and "corrupt" that the data of its members differs.
+  // The active alarm, or empty. "rewound" means that the store was rolled back or restored. Only on etcd, "foreign"
+  // means that another program writes under the prefix, and "corrupt" that the data of its members differs.
   std::string alarm;
   std::string version;          // The version of the current etcd endpoint, or the format of the commit log.
   bool barrier_by_log = false;  // Barriers go through etcd's Raft log because reads can be stale.
