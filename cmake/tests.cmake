@@ -32,9 +32,13 @@ foreach(module IN LISTS HANSA_MODULES)
     if(module MATCHES "^(cloud|aws|object_store/.*|meta/dynamodb)$")
       list(APPEND libraries hansa_http_curl)  # These tests call real servers.
     endif()
+    if(module STREQUAL "meta/dynamodb")
+      list(APPEND libraries hansa_object_store_s3)  # A store on a table keeps its checkpoints in a bucket.
+    endif()
     hansa_add_test_program(${module} "${files}" ${libraries})
   endif()
 endforeach()
+target_compile_definitions(importer_zot_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
 
 file(GLOB_RECURSE files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/inprocess/*_test.cc)
 hansa_add_test_program(inprocess "${files}" hansa_node)

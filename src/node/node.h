@@ -19,6 +19,7 @@
 #include "base/per_client_quota.h"
 #include "base/result.h"
 #include "blob/store.h"
+#include "bucket/storage.h"
 #include "catalog/catalog.h"
 #include "cluster/replication/replicator.h"
 #include "cluster/routing/route.h"
@@ -33,9 +34,13 @@
 #include "io/traffic.h"
 #include "maintenance/gc/gc_restore.h"
 #include "maintenance/gc/time_window.h"
+#include "maintenance/options.h"
 #include "maintenance/retention/retention.h"
 #include "meta/etcd/store.h"
 #include "meta/feed.h"
+#include "meta/log/commit_log.h"
+#include "meta/log/store.h"
+#include "object_store/object_store.h"
 #include "registry/registry.h"
 
 namespace hansa::node {
@@ -78,6 +83,9 @@ struct Ports {
   PeerDirectory* peer_directory = nullptr;  // Null if the network resolves node ids by itself.
   meta::etcd::ChannelFactory channels = nullptr;
   cluster::UrlProber* url_prober = nullptr;  // If null, no client is redirected.
+  // The remaining fields are used only by nodes on a bucket, which also need `peers`.
+  std::map<std::string, object_store::ObjectStore*> stores = {};  // By the names in BucketOptions::stores.
+  meta::log::CommitLog* commit_log = nullptr;                     // If null, the metadata is in etcd (`channels`).
 };
 
 // The state of the voters of a managed etcd, as its supervisor reports it for `status` and `may-stop`.
@@ -107,6 +115,38 @@ struct ClusterOptions {
   io::Duration stop_delay{};  // The least time for which a draining node stays a member while it reports not ready.
   // Optional. Runs once the metadata store responds and before the node writes to it. An error ends the start.
   std::function<io::Task<Result<void>>()> admit = nullptr;
+};
+
+// The settings of a stateless node, whose blobs are in a bucket. Its directory holds only caches, and it has a new id
+// at each start. Options::cluster must be set too. Of that, the node uses `cluster` (required), `url`, `peer`,
+// `max_staleness` and `rules`, and the settings of etcd if there is no commit log.
+struct BucketOptions {
+  std::string node;  // The id of this run. It must never have been used before.
+  // If false, the node serves one command. It has no peers, does not register and runs no background jobs.
+  bool member = true;
+  struct Store {
+    bool redirect = false;        // Clients fetch large blobs from the bucket with presigned URLs.
+    std::string zot_prefix = {};  // Where zot stored its repositories (object_store::Settings::zot_prefix()).
+    // Optional. Returns the latest error while the requests to the store fail, and otherwise empty text.
+    std::function<std::string()> outage = nullptr;
+  };
+  std::map<std::string, Store> stores;                         // "default", and one for each route of storage.subPaths.
+  std::map<std::string, maintenance::StoreOptions> sub_paths;  // Garbage collection and retention, by route.
+  // See maintenance::Options.
+  io::Duration upload_lifetime = maintenance::Options().upload_lifetime;
+  io::Duration orphan_scan_interval = maintenance::Options().orphan_scan_interval;
+  // The timings, limits and `on_stop` of the commit log, and the limits of the cache and of uploads. The node sets the
+  // ids and paths in both.
+  meta::log::StoreOptions log;
+  bucket::StorageOptions storage;
+  // The TTL of the node's registration in etcd. A commit log has one lease per node, whose TTL is in `log`.
+  io::Duration etcd_lease = std::chrono::seconds(10);
+  io::Duration cleanup_interval = std::chrono::minutes(1);  // How often the records of former nodes are removed.
+  std::string secret_file;                                  // The content of cluster.secretFile, or empty.
+  // Optional. Receives the cluster secret before the node's first peer call.
+  std::function<void(const std::string& secret)> on_secret = nullptr;
+  // Optional. Receives what the start is doing, such as "loading the metadata".
+  std::function<void(std::string activity)> on_activity = nullptr;
 };
 
 // The number of corrupt files that a cluster member keeps in quarantine. It can be small, because other members have
@@ -143,6 +183,7 @@ struct Options {
   // without a clean shutdown. It runs on a pool thread, possibly several times. If null, the node only stops sweeping.
   std::function<void()> displaced = nullptr;
   std::optional<ClusterOptions> cluster;
+  std::optional<BucketOptions> bucket;
 };
 
 // A snapshot of the node's state for metrics. Counters are totals since the node started.
@@ -169,6 +210,8 @@ struct Status {
   cluster::ReplicationProgress repair;        // Meaningful on cluster members.
   std::uint64_t fetched_blobs = 0;            // Blobs fetched from other members.
   std::uint64_t fetched_bytes = 0;
+  std::optional<bucket::StorageStats> bucket;  // Set on a bucket.
+  std::optional<meta::log::LogStatus> log;     // Set if the metadata is in a commit log.
 };
 
 // The parts of the cluster status that the metrics show.
@@ -187,6 +230,8 @@ class Node {
   // Announces that this node will stop soon, so that other members no longer redirect clients to it. The node still
   // serves all requests.
   virtual void begin_shutdown() = 0;
+  // Waits for at most `limit` until no upload session is open that would be lost with this process.
+  virtual io::Task<void> await_uploads(io::Duration limit) = 0;
   // Stops maintenance and closes the stores. No registry call may be in progress.
   virtual io::Task<void> stop() = 0;
 
@@ -214,7 +259,9 @@ class Node {
   // Updates the etcd endpoints (etcd::Store::set_endpoints). Does nothing on a single node.
   virtual void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) = 0;
   // Runs "drain ID", "undrain ID", "forget ID", "may-stop [ID]" or "clear-alarm". Returns a message for the operator,
-  // or JSON for "may-stop". ID may also be a member's name (cluster/membership/member_names.h).
+  // or JSON for "may-stop". ID may also be a member's name (cluster/membership/member_names.h). A node on a
+  // bucket cannot drain, but also runs "checkpoint", "raise-format", and "adopt" and "remove-originals"
+  // (adoption/adoption.h), whose messages have several lines.
   virtual io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) = 0;
   // Runs one garbage collection cycle now, in addition to the periodic ones.
   virtual io::Task<Result<void>> collect() = 0;

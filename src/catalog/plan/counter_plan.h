@@ -20,7 +20,9 @@ inline constexpr std::size_t max_folded = 32;  // Folded batch ids kept per node
 // Limits per fold, chosen so that it fits in one commit.
 inline constexpr std::size_t max_fold_batches = 25;
 inline constexpr std::size_t max_fold_repositories = 60;
-inline constexpr std::size_t max_fold_bytes = 192 * 1024;  // No further repository is added once this size is reached.
+// No further repository is added once this size is reached. meta::max_commit_bytes must also hold the statistics of the
+// last repository (164 KiB), the rest of a batch (64 KiB), and the keys and the records of folded batches (70 KiB).
+inline constexpr std::size_t max_fold_bytes = 80 * 1024;
 
 using PullsByRepository = std::map<std::string, PullCounts>;
 
@@ -39,5 +41,12 @@ Result<Plan> plan_pulls(const Planning& planning, std::string_view node, std::st
 // Folds the first batches into the statistics. If a batch does not fit completely, its remainder is written back. The
 // plan is empty if there are no batches.
 Result<Plan> plan_fold(const Planning& planning, const TaskLeadership& task);
+
+// Raises the statistics of the existing tags and manifests to the counts of another registry. The plan is empty if they
+// are already that high, so it can be repeated.
+Result<Plan> plan_import_pulls(const Planning& planning, const oci::RepositoryName& name, const PullCounts& counts);
+// Records at imported-pulls/<source> that all counts of `source` were imported. The plan is empty if that is recorded.
+Result<Plan> plan_finish_pull_import(const Planning& planning, std::string_view source);
+Result<bool> pulls_were_imported(Snapshot& view, std::string_view source);
 
 }  // namespace hansa::catalog
