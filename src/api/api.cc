@@ -155,6 +155,10 @@ class Api {
       HANSA_CO_TRY(call.access, co_await services_.authenticator.authenticate(std::move(credentials)));
       info.user = call.access.identity().user;
       if (route.need == Need::push) call.access.set_client(http::client_network(request.connection.client));
+      if (route.need == Need::read || route.need == Need::read_or_ticket) {
+        call.access.set_mirror_hints({.registry = std::string(request.query.get("ns").value_or("")),
+                                      .via = std::string(request.headers.get("Hansa-Via").value_or(""))});
+      }
     }
     // This also applies to anonymous requests, because a browser can reach registries that the page's author cannot.
     info.cross_origin = is_cross_origin_write(cors(), request, !info.user.empty());

@@ -34,6 +34,12 @@ class AccessPolicy {
 // Returns the policy used when accessControl is absent, which allows every action.
 std::shared_ptr<const AccessPolicy> allow_everything();
 
+// What a read request says to a mirror. The client chooses the values, so they grant no rights.
+struct MirrorHints {
+  std::string registry;  // containerd's `?ns=`: the registry for which the client thinks this one is a mirror.
+  std::string via;       // The Hansa-Via header (upstream/client.h).
+};
+
 // A caller's identity, together with the policy that was in force when its request arrived.
 class Access {
  public:
@@ -57,9 +63,13 @@ class Access {
   const std::string& client() const { return client_; }
   void set_client(std::string client) { client_ = std::move(client); }
 
+  const MirrorHints& mirror_hints() const { return mirror_hints_; }
+  void set_mirror_hints(MirrorHints hints) { mirror_hints_ = std::move(hints); }
+
  private:
   Identity identity_;
   std::string client_;
+  MirrorHints mirror_hints_;
   std::shared_ptr<const AccessPolicy> policy_;
 };
 

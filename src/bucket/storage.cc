@@ -84,6 +84,10 @@ io::Task<Result<std::string>> Storage::read(Object object) {
   co_return content;
 }
 
+blob::FetchStore& Storage::cache() {
+  return parts_->cache;
+}
+
 bool Storage::is_cached(const oci::Digest& digest) const {
   return parts_->cache.index().contains(digest);
 }

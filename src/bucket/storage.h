@@ -17,6 +17,7 @@
 #include <string>
 
 #include "base/log.h"
+#include "blob/fetch/fetcher.h"
 #include "blob/store.h"
 #include "bucket/object.h"
 #include "bucket/upload.h"
@@ -116,6 +117,8 @@ class Storage {
   // Returns a whole verified blob. The caller must have limited object.size. Fails like open().
   io::Task<Result<std::string>> read(Object object);
   bool is_cached(const oci::Digest& digest) const;
+  // Returns the cache, for blobs that come from elsewhere. It fails with ErrorCode::out_of_space if a blob does not fit.
+  blob::FetchStore& cache();
 
   // Returns a URL from which anyone can download the object for presigned_url_lifetime. Fails with
   // ErrorCode::unsupported if the credentials cannot sign URLs.

@@ -11,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "catalog/plan/plan_adoption.h"
 #include "importer/layout/report.h"
 #include "io/byte_source.h"
 #include "io/wait.h"
@@ -185,7 +186,9 @@ io::Task<Result<void>> DiskLayouts::put_manifest(oci::RepositoryName repository,
                               .if_match = {},
                               .if_none_match = false,
                               .check_sizes = false};
-  HANSA_CO_CHECK(co_await registry_.put_manifest(access_, std::move(repository), std::move(push)));
+  // The user marks the tags as imported, so that a mirror may refresh them.
+  auth::Access importer({.user = std::string(catalog::adoption_user), .groups = {}}, auth::allow_everything());
+  HANSA_CO_CHECK(co_await registry_.put_manifest(std::move(importer), std::move(repository), std::move(push)));
   co_return Result<void>{};
 }
 

@@ -77,6 +77,7 @@ struct LinkUpload {
   std::uint64_t size = 0;
   std::vector<ReplicaReceipt> receipts;
   std::optional<ObjectSource> object = std::nullopt;  // If it is set, `receipts` is ignored.
+  std::string upstream = {};  // LinkRecord::upstream. It does not replace the value of an existing link.
 };
 Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload);
 
@@ -86,6 +87,7 @@ struct Mount {
   oci::RepositoryName repository;
   oci::RepositoryName from;
   oci::Digest digest;
+  std::string upstream = {};  // As in LinkUpload.
 };
 Result<Plan> plan_mount(const Planning& planning, const Mount& mount);
 
@@ -117,6 +119,7 @@ struct ManifestPut {
   std::function<Result<void>(bool exists)> may_put_manifest;  // Called once, whether or not there are tags.
   bool check_sizes = true;
   std::optional<ObjectSource> object = std::nullopt;  // The manifest body in a bucket. `receipts` is then ignored.
+  std::string upstream = {};  // ManifestRecord::upstream. Only the planners in plan_mirror.h may get a value here.
 };
 Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put);
 

@@ -2,10 +2,43 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "catalog/plan/plan.h"
+#include "catalog/query/mirrored.h"
 
 namespace hansa::catalog {
+
+// A tag to set, and its version before the upstream was asked. A planner fails with ErrorCode::precondition if a client
+// has pushed the tag, or if it has changed since and does not point to the wanted manifest.
+struct TagClaim {
+  oci::Tag tag;
+  TagVersion seen;
+};
+
+struct MirrorChange {
+  oci::RepositoryName repository;
+  oci::Digest digest;
+  std::string upstream;  // Its name.
+  std::optional<TagClaim> claim = std::nullopt;
+};
+
+// Records an incomplete manifest, whose `body` the caller has verified. Works like plan_mirror_tag() if the manifest
+// exists. Fails with ErrorCode::too_many at a limit of mirror_records.h; the caller must then fetch the blobs first.
+Result<Plan> plan_add_incomplete(const Planning& planning, const MirrorChange& change, const std::string& media_type,
+                                 const std::string& body);
+
+// Stores a mirrored manifest with the checks and errors of plan_put_manifest(). `put` has no tags. The commit replaces
+// the incomplete manifest, if there is one, and sets its pending tags. An existing manifest is not rewritten.
+Result<Plan> plan_mirror_manifest(const Planning& planning, const MirrorChange& change, ManifestPut put);
+
+// Works like plan_mirror_manifest() for a manifest that exists, and fails with ErrorCode::not_found otherwise.
+Result<Plan> plan_mirror_tag(const Planning& planning, const MirrorChange& change);
+
+// Remove an incomplete manifest with its pending tags, or one pending tag. The plan is empty if there is none.
+Result<Plan> plan_remove_incomplete(const Planning& planning, const oci::RepositoryName& name,
+                                    const oci::Digest& digest);
+Result<Plan> plan_remove_pending_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag);
 
 // Deletes a mirrored manifest and its tags, like plan_delete_manifest(). Garbage collection later removes the blobs that
 // nothing else references. Evict an index before its children. The plan is empty if the manifest is absent. Fails with

@@ -5,11 +5,24 @@
 
 namespace hansa::catalog {
 
+namespace {
+
+// A blob that a client has pushed stays a pushed blob when the mirror stores it again.
+Result<std::string> link_upstream(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                                  const std::string& upstream) {
+  if (upstream.empty()) return upstream;
+  HANSA_TRY(const auto link, planning.view.link(name, digest));
+  return link && !link->record.gone ? link->record.upstream : upstream;
+}
+
+}  // namespace
+
 Result<Plan> plan_link(const Planning& planning, const LinkUpload& upload) {
   Draft draft(planning.operation);
   LinkRecord record;
   record.operation = planning.operation;
   record.size = upload.size;
+  HANSA_TRY(record.upstream, link_upstream(planning, upload.repository, upload.digest, upload.upstream));
   if (upload.object) {
     HANSA_CHECK(compare_tick(planning, draft));
     HANSA_CHECK(guard_object(planning, upload.repository, upload.digest, *upload.object, draft));
@@ -67,6 +80,7 @@ Result<Plan> plan_mount(const Planning& planning, const Mount& mount) {
   LinkRecord record;
   record.operation = planning.operation;
   record.size = source->size;
+  HANSA_TRY(record.upstream, link_upstream(planning, mount.repository, mount.digest, mount.upstream));
   HANSA_TRY(const Revision mod, planning.view.mod_of(key));
   draft.same(key, mod).put(key, encode(record));
   HANSA_CHECK(create_repository_if_absent(planning, mount.repository, draft));
@@ -210,7 +224,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   if (record.subject) {
     HANSA_TRY(const auto subject, planning.view.manifest(put.repository, *record.subject));
     HANSA_TRY(const auto before, planning.view.manifest_record(put.repository, put.digest));
-    record.alone = (before && before->record.alone) || (!subject && tags.empty());
+    record.alone = (before && before->record.alone) || (!subject && tags.empty() && put.upstream.empty());
     if (!subject) {  // A stale view may be missing the subject (H9).
       const std::string subject_key = keys::manifest(put.repository, *record.subject);
       HANSA_TRY(const Revision subject_mod, planning.view.mod_of(subject_key));
@@ -219,6 +233,7 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   }
   record.pushed_ms = wall_ms(planning);
   record.pushed_by = put.user;
+  record.upstream = put.upstream;
   draft.same(key, mod).put(key, encode(record));
   for (const oci::Tag& tag : tags) HANSA_CHECK(draft_tag(planning, put, tag, draft));
 

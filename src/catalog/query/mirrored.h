@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "catalog/query/snapshot.h"
+#include "catalog/records/mirror_records.h"
 
 namespace hansa::catalog {
 
@@ -38,5 +39,49 @@ struct MirroredPage {
 // Scans at most `scan` manifests of the repository. Incomplete manifests are not listed, because they expire.
 Result<MirroredPage> list_mirrored(Snapshot& view, const oci::RepositoryName& name,
                                    const std::optional<oci::Digest>& after, std::size_t scan);
+
+// Returns true if the mirror must leave the tag alone. An imported tag counts as mirrored.
+bool is_pushed(const TagRecord& tag);
+Result<bool> has_pushed_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest);
+
+// The revisions of a tag's record and of its PendingTag. Each is 0 if the record is absent.
+struct TagVersion {
+  Revision tag = 0;
+  Revision pending = 0;
+  bool operator==(const TagVersion&) const = default;
+};
+
+// A tag as a client of the mirror sees it.
+struct MirrorTag {
+  TagVersion version;
+  std::optional<oci::Digest> digest;  // Unset if there is no such tag.
+  std::string upstream;               // Empty if the tag was pushed or imported.
+  bool pushed = false;
+  bool pending = false;  // `digest` comes from a PendingTag, so Snapshot::tag() does not know it.
+};
+Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag);
+
+Result<std::optional<Stored<IncompleteManifest>>> incomplete_manifest(Snapshot& view, const oci::RepositoryName& name,
+                                                                      const oci::Digest& digest);
+// Returns true if the record has reached incomplete_lifetime. It then protects nothing, even if no mirror removes it.
+Result<bool> has_expired(Snapshot& view, const Stored<IncompleteManifest>& manifest);
+
+struct IncompleteId {
+  oci::RepositoryName repository;
+  oci::Digest digest;
+};
+// Lists the incomplete manifests of all repositories, in the order of their keys.
+Result<std::vector<IncompleteId>> list_incomplete(Snapshot& view, const std::optional<IncompleteId>& after,
+                                                  std::size_t limit);
+
+// What incomplete manifests claim about a blob. It proves nothing.
+struct AwaitedBlob {
+  std::string upstream;
+  std::string media_type;
+  std::optional<std::uint64_t> size;  // Unset if the manifests disagree.
+};
+// Returns nullopt unless an unexpired incomplete manifest of the repository needs the blob.
+Result<std::optional<AwaitedBlob>> find_awaited_blob(Snapshot& view, const oci::RepositoryName& name,
+                                                     const oci::Digest& digest);
 
 }  // namespace hansa::catalog

@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <utility>
 
+#include "catalog/query/mirrored.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/view/interning.h"
 
@@ -30,6 +32,10 @@ Result<bool> Snapshot::sweepable(const oci::RepositoryName& name, const SweepIte
   HANSA_TRY(const Id repo, repo_id(name));
   HANSA_TRY(const Id digest, digest_id(item.digest));
   if (digest == 0) return false;
+  if (item.kind == SweepKind::link) {
+    HANSA_TRY(const auto awaiting, find_awaited_blob(*this, name, item.digest));
+    if (awaiting) return false;
+  }
   return sweepable_by_id(repo, item.kind, digest, rules);
 }
 
@@ -84,6 +90,22 @@ Result<bool> Snapshot::subject_deleted_since(const oci::RepositoryName& name, co
   return gone->record.deleted_at(gone->mod) > referrer.record.pushed_at(referrer.mod);
 }
 
+namespace {
+
+// Removes the links that an incomplete manifest protects.
+Result<SweepPage> without_awaited_links(Snapshot& view, const oci::RepositoryName& name, SweepPage page) {
+  for (SweepItem& item : std::exchange(page.items, {})) {
+    if (item.kind == SweepKind::link) {
+      HANSA_TRY(const auto awaiting, find_awaited_blob(view, name, item.digest));
+      if (awaiting) continue;
+    }
+    page.items.push_back(std::move(item));
+  }
+  return page;
+}
+
+}  // namespace
+
 Result<SweepPage> Snapshot::sweep_candidates(const oci::RepositoryName& name, const SweepRules& rules, SweepCursor from,
                                              std::size_t scan) {
   SweepPage page;
@@ -108,13 +130,14 @@ Result<SweepPage> Snapshot::sweep_candidates(const oci::RepositoryName& name, co
       HANSA_TRY(seen, scan_rows(repo, from, budget, rules, page));
     }
     if (seen < budget) {  // No more rows of this kind.
-      if (from.kind == SweepKind::expired || only_tombstones) return page;
+      if (from.kind == SweepKind::expired || only_tombstones)
+        return without_awaited_links(*this, name, std::move(page));
       from = SweepCursor{next_kind(from.kind), {}, 0};
     }
     budget -= seen;
   }
   page.next = from;
-  return page;
+  return without_awaited_links(*this, name, std::move(page));
 }
 
 Result<std::size_t> Snapshot::scan_tags(Id repo, SweepCursor& from, std::size_t limit, SweepPage& page) {

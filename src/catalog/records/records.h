@@ -116,6 +116,7 @@ struct ManifestRecord : RecordBase {
   std::int64_t pushed_ms = 0;
   std::string pushed_by;
   Revision pushed_mod = 0;  // If the record was rewritten without a push, the revision of the last push; otherwise 0.
+  std::string upstream;     // The name of the upstream from which it was mirrored. Empty once a client has pushed it.
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }
 };
 ManifestRecord make_manifest_record(const oci::Manifest& manifest);
@@ -136,6 +137,7 @@ struct TagRecord : RecordBase {
   std::string pushed_by;
   // If retention removed the tag or it was restored, the revision of the last push; otherwise 0.
   Revision pushed_mod = 0;
+  std::string upstream;  // As in ManifestRecord.
   Revision pushed_at(Revision mod) const { return pushed_mod != 0 ? pushed_mod : mod; }
 };
 
@@ -154,6 +156,8 @@ struct LinkRecord : RecordBase {
   bool gone = false;
   // The "node#disk" of each receipt. These are hints for reads and never justify dropping a replica.
   std::vector<std::string> on;
+  // The identity of the upstream, with its credentials, that delivered the bytes. Empty if they came another way.
+  std::string upstream;
 };
 
 // A past tick of the GC clock.

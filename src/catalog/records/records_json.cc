@@ -30,6 +30,7 @@ Json to_json(const ManifestRecord& record) {
   if (record.pushed_ms != 0) json["when"] = record.pushed_ms;
   if (!record.pushed_by.empty()) json["by"] = record.pushed_by;
   if (record.pushed_mod != 0) json["pushed"] = record.pushed_mod;
+  if (!record.upstream.empty()) json["from"] = record.upstream;
   if (record.references.empty()) return json;
   Json references = Json::array();
   for (const ReferenceItem& item : record.references) {
@@ -72,6 +73,7 @@ Result<void> read_manifest(Fields& fields, ManifestRecord& record) {
   fields.take("when", record.pushed_ms);
   fields.take("by", record.pushed_by);
   fields.take("pushed", record.pushed_mod);
+  fields.take("from", record.upstream);
   return read_references(fields.take_json("refs"), record);
 }
 
@@ -132,6 +134,7 @@ std::string encode(const TagRecord& record) {
   if (record.pushed_ms != 0) json["when"] = record.pushed_ms;
   if (!record.pushed_by.empty()) json["by"] = record.pushed_by;
   if (record.pushed_mod != 0) json["pushed"] = record.pushed_mod;
+  if (!record.upstream.empty()) json["from"] = record.upstream;
   return text_of(json);
 }
 
@@ -142,6 +145,7 @@ Result<TagRecord> decode_tag(std::string_view value) {
     fields.take("when", record.pushed_ms);
     fields.take("by", record.pushed_by);
     fields.take("pushed", record.pushed_mod);
+    fields.take("from", record.upstream);
     return {};
   });
 }
@@ -151,6 +155,7 @@ std::string encode(const LinkRecord& record) {
   json["size"] = record.size;
   if (record.gone) json["gone"] = true;
   if (!record.on.empty()) json["on"] = record.on;
+  if (!record.upstream.empty()) json["from"] = record.upstream;
   return text_of(json);
 }
 
@@ -159,6 +164,7 @@ Result<LinkRecord> decode_link(std::string_view value) {
     fields.take("size", record.size);
     fields.take("gone", record.gone);
     fields.take("on", record.on);
+    fields.take("from", record.upstream);
     return {};
   });
 }

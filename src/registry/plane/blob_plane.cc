@@ -8,14 +8,16 @@ io::Task<Result<std::optional<PlaneRedirect>>> BlobPlane::redirect(catalog::Snap
   co_return std::optional<PlaneRedirect>();
 }
 
-io::Task<Result<void>> BlobPlane::link(oci::RepositoryName repository, StoredBlob stored) {
-  PlannerFactory make_planner = [repository = std::move(repository), digest = stored.digest,
+io::Task<Result<void>> BlobPlane::link(oci::RepositoryName repository, StoredBlob stored, std::string upstream) {
+  PlannerFactory make_planner = [repository = std::move(repository), upstream = std::move(upstream),
+                                 digest = stored.digest,
                                  size = stored.size](const Durability& durability) -> catalog::Planner {
     catalog::LinkUpload upload{.repository = repository,
                                .digest = digest,
                                .size = size,
                                .receipts = durability.receipts,
-                               .object = durability.object};
+                               .object = durability.object,
+                               .upstream = upstream};
     return [upload = std::move(upload)](const catalog::Planning& planning) { return plan_link(planning, upload); };
   };
   return commit(std::move(stored), std::move(make_planner), catalog::Weight::predictable);

@@ -23,6 +23,10 @@
 #include "catalog/catalog.h"
 #include "registry/registry.h"
 
+namespace hansa::blob {
+class FetchStore;
+}  // namespace hansa::blob
+
 namespace hansa::cluster {
 class BlobReplication;
 class Relays;
@@ -105,6 +109,9 @@ struct PlaneTraits {
   bool availability_is_local = true;         // is_available() never waits for the network.
   bool staging_survives_restart = true;      // reopen_staged() finds the content of an earlier process.
   const UploadRelaying* relaying = nullptr;  // Null unless uploads are relayed.
+  // The files of fetch_store() are the plane's own copies, so renew() can prepare one for commit(). Otherwise they are
+  // only cached, and the writer must stage their content.
+  bool keeps_fetched = true;
 };
 
 class BlobPlane {
@@ -156,8 +163,12 @@ class BlobPlane {
   // Prepares content for another commit(). Fails with ErrorCode::not_found if the content is gone.
   virtual io::Task<Result<StoredBlob>> renew(StoredBlob stored) = 0;
 
-  // Commits a link from the repository to the blob. Fails like commit().
-  io::Task<Result<void>> link(oci::RepositoryName repository, StoredBlob stored);
+  // Returns the local store into which a blob::Fetcher can download, so that clients read while the bytes arrive. It is
+  // shared by all repositories, so a file in it gives nobody the right to read it.
+  virtual blob::FetchStore& fetch_store() = 0;
+
+  // Commits a link from the repository to the blob. `upstream` is for catalog::LinkUpload. Fails like commit().
+  io::Task<Result<void>> link(oci::RepositoryName repository, StoredBlob stored, std::string upstream = {});
 };
 
 }  // namespace hansa::registry

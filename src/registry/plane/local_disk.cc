@@ -35,6 +35,12 @@ io::Task<BlobPlane::Staged> LocalDisk::as_staged(io::Task<Result<std::shared_ptr
   co_return std::shared_ptr<StagedContent>(std::make_shared<StagedFile>(std::move(file), buffers_));
 }
 
+io::Task<Result<std::vector<std::string>>> LocalDisk::list_staged() {
+  HANSA_CO_TRY(auto ids, co_await blobs_.list_staged());
+  std::erase_if(ids, [this](const std::string& id) { return fetches_.is_in_use(id); });
+  co_return ids;
+}
+
 io::Task<Result<StoredBlob>> LocalDisk::put(const oci::RepositoryName&, oci::Digest digest, std::string content) {
   const std::uint64_t size = content.size();
   HANSA_CO_TRY(auto receipt, co_await blobs_.put(digest, std::move(content)));

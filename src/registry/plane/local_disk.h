@@ -11,13 +11,14 @@
 #include <string>
 #include <vector>
 
+#include "registry/plane/disk_fetch_store.h"
 #include "registry/plane/staged_file.h"
 
 namespace hansa::registry {
 
 class LocalDisk : public BlobPlane {
  public:
-  LocalDisk(catalog::Catalog& catalog, blob::BlobStore& blobs) : catalog_(catalog), blobs_(blobs) {}
+  LocalDisk(catalog::Catalog& catalog, blob::BlobStore& blobs) : catalog_(catalog), blobs_(blobs), fetches_(blobs) {}
 
   PlaneTraits traits() const override { return {}; }
 
@@ -36,7 +37,8 @@ class LocalDisk : public BlobPlane {
     return as_staged(blobs_.reopen_staged(std::move(id), algorithm));
   }
   io::Task<Result<void>> discard_staged(std::string id) override { return blobs_.discard_staged(std::move(id)); }
-  io::Task<Result<std::vector<std::string>>> list_staged() override { return blobs_.list_staged(); }
+  io::Task<Result<std::vector<std::string>>> list_staged() override;  // Omits the files of running fetches.
+  blob::FetchStore& fetch_store() override { return fetches_; }
 
   io::Task<Result<StoredBlob>> store(StagedContent& staged, oci::Digest digest) override {
     return static_cast<StagedFile&>(staged).store(blobs_, std::move(digest));
@@ -59,6 +61,7 @@ class LocalDisk : public BlobPlane {
   catalog::Catalog& catalog_;
   blob::BlobStore& blobs_;
   UploadBuffers buffers_;
+  DiskFetchStore fetches_;
 };
 
 }  // namespace hansa::registry

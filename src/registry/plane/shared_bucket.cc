@@ -73,7 +73,8 @@ SharedBucket::SharedBucket(catalog::Catalog& catalog, bucket::Storage& storage, 
 
 PlaneTraits SharedBucket::traits() const {
   return {.redirects = std::ranges::any_of(stores_, [](const auto& store) { return store.second.redirect; }),
-          .staging_survives_restart = false};
+          .staging_survives_restart = false,
+          .keeps_fetched = false};
 }
 
 std::string SharedBucket::store_of(const oci::RepositoryName& repository) const {

@@ -45,6 +45,7 @@ class SharedBucket final : public BlobPlane {
   io::Task<Result<void>> discard_staged(std::string id) override;
   // Returns no ids, because nothing staged outlives its writer's process.
   io::Task<Result<std::vector<std::string>>> list_staged() override;
+  blob::FetchStore& fetch_store() override { return storage_.cache(); }
 
   io::Task<Result<StoredBlob>> store(StagedContent& staged, oci::Digest digest) override;
   io::Task<Result<StoredBlob>> put(const oci::RepositoryName& repository, oci::Digest digest,

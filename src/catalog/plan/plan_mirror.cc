@@ -1,0 +1,217 @@
+#include "catalog/plan/plan_mirror.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+#include <vector>
+
+#include "catalog/plan/plan_parts.h"
+
+namespace hansa::catalog {
+namespace {
+
+struct PendingEntry {
+  oci::Tag tag;
+  PendingTag record;
+  Revision mod = 0;
+};
+
+// Returns the pending tags that point to `digest`. Every commit that adds one rewrites the incomplete manifest, so a
+// compare of that record keeps the result valid.
+Result<std::vector<PendingEntry>> pending_tags_for(Snapshot& view, const oci::RepositoryName& name,
+                                                   const oci::Digest& digest) {
+  const std::string prefix = keys::pending_tags_of(name);
+  HANSA_TRY(const auto rows, view.range(prefix, {}, max_incomplete_scanned));
+  std::vector<PendingEntry> entries;
+  for (const meta::KeyValue& row : rows) {
+    HANSA_TRY(PendingTag record, decode_pending_tag(row.value));
+    if (record.digest != digest) continue;
+    HANSA_TRY(oci::Tag tag, oci::Tag::parse(std::string_view(row.key).substr(prefix.size())));
+    entries.push_back({std::move(tag), std::move(record), row.mod});
+  }
+  return entries;
+}
+
+// Returns the current state of the claimed tag, or fails if the claim is lost.
+Result<MirrorTag> check_claim(const Planning& planning, const MirrorChange& change) {
+  HANSA_TRY(MirrorTag state, mirror_tag(planning.view, change.repository, change.claim->tag));
+  if (!state.pushed && (state.version == change.claim->seen || state.digest == change.digest)) return state;
+  return make_error(ErrorCode::precondition, Subject::tag,
+                    "tag " + change.claim->tag.text() + " of repository " + change.repository.text() +
+                        (state.pushed ? " was pushed here" : " changed while the upstream was asked"));
+}
+
+bool is_as_claimed(const MirrorTag& state, const MirrorChange& change) {
+  return state.digest == change.digest && (state.upstream.empty() || state.upstream == change.upstream);
+}
+
+void draft_mirrored_tag(const Planning& planning, const MirrorChange& change, const std::string& media_type,
+                        const oci::Tag& tag, Revision mod, Draft& draft) {
+  TagRecord record;
+  record.operation = planning.operation;
+  record.digest = change.digest;
+  record.media_type = media_type;
+  record.pushed_ms = wall_ms(planning);
+  record.upstream = change.upstream;
+  const std::string key = keys::tag(change.repository, tag);
+  draft.same(key, mod).put(key, encode(record));
+}
+
+// Removes the incomplete manifest, and sets its pending tags and the claimed tag.
+Result<void> draft_completion(const Planning& planning, const MirrorChange& change, const std::string& media_type,
+                              Draft& draft) {
+  const oci::RepositoryName& name = change.repository;
+  const std::string key = keys::incomplete(name, change.digest);
+  HANSA_TRY(const Revision mod, planning.view.mod_of(key));
+  draft.same(key, mod);
+  if (mod != 0) draft.remove(key);
+  HANSA_TRY(const auto entries, pending_tags_for(planning.view, name, change.digest));
+  for (const PendingEntry& entry : entries) {
+    if (change.claim && entry.tag == change.claim->tag) continue;
+    const std::string pending_key = keys::pending_tag(name, entry.tag);
+    draft.same(pending_key, entry.mod).remove(pending_key);
+    HANSA_TRY(const MirrorTag state, mirror_tag(planning.view, name, entry.tag));
+    if (!state.pending) continue;
+    const MirrorChange own{name, change.digest, entry.record.upstream};
+    draft_mirrored_tag(planning, own, media_type, entry.tag, state.version.tag, draft);
+  }
+  if (!change.claim) return {};
+  HANSA_TRY(const MirrorTag state, check_claim(planning, change));
+  const std::string pending_key = keys::pending_tag(name, change.claim->tag);
+  draft.same(pending_key, state.version.pending);
+  if (state.version.pending != 0) draft.remove(pending_key);
+  if (state.pending || !is_as_claimed(state, change)) {
+    draft_mirrored_tag(planning, change, media_type, change.claim->tag, state.version.tag, draft);
+  }
+  return {};
+}
+
+Error mirror_limit(const oci::RepositoryName& name) {
+  return make_error(ErrorCode::too_many, Subject::manifest,
+                    "repository " + name.text() + " cannot record this manifest before its blobs have arrived");
+}
+
+Result<void> require_fewer(const Planning& planning, const oci::RepositoryName& name, const std::string& prefix,
+                           std::size_t limit) {
+  HANSA_TRY(const auto rows, planning.view.range(prefix, {}, limit));
+  if (rows.size() < limit) return {};
+  return mirror_limit(name);
+}
+
+Result<void> draft_pending_tag(const Planning& planning, const MirrorChange& change, Draft& draft) {
+  const oci::RepositoryName& name = change.repository;
+  HANSA_TRY(const MirrorTag state, check_claim(planning, change));
+  if (is_as_claimed(state, change)) return {};
+  HANSA_CHECK(require_fewer(planning, name, keys::pending_tags_of(name), max_pending_tags));
+  HANSA_TRY(const auto others, pending_tags_for(planning.view, name, change.digest));
+  if (others.size() >= max_tags_per_incomplete) return mirror_limit(name);
+  PendingTag record;
+  record.operation = planning.operation;
+  record.upstream = change.upstream;
+  record.digest = change.digest;
+  record.replaces = state.version.tag;
+  const std::string key = keys::pending_tag(name, change.claim->tag);
+  draft.same(keys::tag(name, change.claim->tag), state.version.tag);
+  draft.same(key, state.version.pending).put(key, encode(record));
+  return {};
+}
+
+// Planning one of these commits again is harmless, because it compares what the caller saw or only evicts.
+Plan mirror_plan(Draft draft) {
+  if (draft.writes() == 0) return Plan{};
+  Plan plan = std::move(draft).plan();
+  plan.repeatable = true;
+  return plan;
+}
+
+}  // namespace
+
+Result<Plan> plan_add_incomplete(const Planning& planning, const MirrorChange& change, const std::string& media_type,
+                                 const std::string& body) {
+  const oci::RepositoryName& name = change.repository;
+  HANSA_TRY(const auto complete, planning.view.manifest(name, change.digest));
+  if (complete) return plan_mirror_tag(planning, change);
+  if (body.size() > max_incomplete_body) return mirror_limit(name);
+  const std::string key = keys::incomplete(name, change.digest);
+  HANSA_TRY(const Revision mod, planning.view.mod_of(key));
+  if (mod == 0) HANSA_CHECK(require_fewer(planning, name, keys::incomplete_of(name), max_incomplete_manifests));
+  Draft draft(planning.operation);
+  if (change.claim) HANSA_CHECK(draft_pending_tag(planning, change, draft));
+  if (mod != 0 && draft.writes() == 0) return Plan{};
+  IncompleteManifest record;
+  record.operation = planning.operation;
+  record.upstream = change.upstream;
+  record.media_type = media_type;
+  record.body = body;
+  draft.same(keys::manifest(name, change.digest), 0).same(key, mod).put(key, encode(record));
+  HANSA_CHECK(add_push_guards(planning, name, draft));  // A concurrent sweep must see which links are protected.
+  return mirror_plan(std::move(draft));
+}
+
+Result<Plan> plan_mirror_manifest(const Planning& planning, const MirrorChange& change, ManifestPut put) {
+  HANSA_TRY(const auto existing, planning.view.manifest(change.repository, change.digest));
+  if (existing) return plan_mirror_tag(planning, change);
+  Draft draft(planning.operation);
+  HANSA_CHECK(draft_completion(planning, change, put.manifest->media_type, draft));
+  put.upstream = change.upstream;
+  HANSA_TRY(Plan plan, plan_put_manifest(planning, put));
+  meta::Commit more = *std::move(draft).plan().commit;
+  std::ranges::move(more.compares, std::back_inserter(plan.commit->compares));
+  std::ranges::move(more.puts, std::back_inserter(plan.commit->puts));
+  std::ranges::move(more.deletes, std::back_inserter(plan.commit->deletes));
+  return plan;
+}
+
+Result<Plan> plan_mirror_tag(const Planning& planning, const MirrorChange& change) {
+  HANSA_TRY(const auto manifest, planning.view.manifest(change.repository, change.digest));
+  if (!manifest) {
+    return make_error(ErrorCode::not_found, Subject::manifest,
+                      "manifest " + change.digest.text() + " is not in repository " + change.repository.text());
+  }
+  Draft draft(planning.operation);
+  HANSA_CHECK(draft_completion(planning, change, manifest->media_type, draft));
+  if (draft.writes() == 0) return Plan{};
+  draft.same(keys::manifest(change.repository, change.digest), manifest->mod);
+  HANSA_CHECK(add_push_guards(planning, change.repository, draft));
+  return mirror_plan(std::move(draft));
+}
+
+Result<Plan> plan_remove_incomplete(const Planning& planning, const oci::RepositoryName& name,
+                                    const oci::Digest& digest) {
+  const std::string key = keys::incomplete(name, digest);
+  HANSA_TRY(const Revision mod, planning.view.mod_of(key));
+  if (mod == 0) return Plan{};
+  Draft draft(planning.operation);
+  draft.same(key, mod).remove(key);
+  HANSA_TRY(const auto entries, pending_tags_for(planning.view, name, digest));
+  for (const PendingEntry& entry : entries) {
+    const std::string pending_key = keys::pending_tag(name, entry.tag);
+    draft.same(pending_key, entry.mod).remove(pending_key);
+  }
+  return mirror_plan(std::move(draft));
+}
+
+Result<Plan> plan_remove_pending_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag) {
+  const std::string key = keys::pending_tag(name, tag);
+  HANSA_TRY(const Revision mod, planning.view.mod_of(key));
+  Draft draft(planning.operation);
+  if (mod != 0) draft.same(key, mod).remove(key);
+  return mirror_plan(std::move(draft));
+}
+
+// A push of the manifest or of a tag writes the push guard, which the delete compares.
+Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,
+                        const std::optional<TaskLeadership>& task) {
+  HANSA_TRY(const auto manifest, planning.view.manifest_record(name, digest));
+  if (!manifest) return Plan{};
+  HANSA_TRY(const bool tag_pushed, has_pushed_tag(planning.view, name, digest));
+  if (manifest->record.upstream.empty() || tag_pushed) {
+    return make_error(ErrorCode::referenced, Subject::manifest,
+                      "manifest " + digest.text() + " was pushed to repository " + name.text() + " and is not evicted");
+  }
+  HANSA_TRY(Plan plan, plan_delete_manifest(planning, name, digest));
+  if (task) plan.commit->compares.push_back({task->key, task->create, meta::Compare::Field::create});
+  return plan;
+}
+
+}  // namespace hansa::catalog

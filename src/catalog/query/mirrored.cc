@@ -1,0 +1,155 @@
+#include "catalog/query/mirrored.h"
+
+#include <utility>
+
+#include "catalog/plan/plan_adoption.h"
+
+namespace hansa::catalog {
+namespace {
+
+// A manifest with more tags is treated as if one of them had been pushed.
+constexpr std::size_t max_examined_tags = 10'000;
+
+Result<void> add_tags(Snapshot& view, const oci::RepositoryName& name, MirroredManifest& manifest) {
+  HANSA_TRY(manifest.tags, view.tags_of(name, manifest.digest, max_examined_tags));
+  manifest.has_pushed_tag = manifest.tags.size() == max_examined_tags;
+  for (const oci::Tag& tag : manifest.tags) {
+    HANSA_TRY(const auto stored, view.tag_record(name, tag));
+    if (stored && is_pushed(stored->record)) manifest.has_pushed_tag = true;
+  }
+  return {};
+}
+
+Result<void> add_references(Snapshot& view, const oci::RepositoryName& name, const ManifestRecord& record,
+                            MirroredManifest& manifest) {
+  for (const ReferenceItem& item : record.references) {
+    if (is_required(item.kind)) manifest.blobs.push_back({item.descriptor.digest, item.descriptor.size});
+    if (item.kind == ReferenceKind::child) manifest.children.push_back(item.descriptor.digest);
+  }
+  if (!record.details_in_body) return {};
+  HANSA_TRY(auto references, view.references(name, manifest.digest));
+  if (!references) return {};
+  manifest.children = std::move(references->children);
+  for (const oci::Digest& digest : references->blobs) {
+    HANSA_TRY(const std::uint64_t size, view.size_of(digest));
+    manifest.blobs.push_back({digest, size});
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<MirroredPage> list_mirrored(Snapshot& view, const oci::RepositoryName& name,
+                                   const std::optional<oci::Digest>& after, std::size_t scan) {
+  const std::string any_key = keys::manifest(name, {});
+  const std::string prefix = any_key.substr(0, any_key.find('@') + 1);
+  HANSA_TRY(const auto rows, view.range(prefix, after ? keys::manifest(name, *after) : std::string(), scan));
+  MirroredPage page;
+  for (const meta::KeyValue& row : rows) {
+    MirroredManifest manifest;
+    HANSA_TRY(manifest.digest, oci::Digest::parse(split_key(row.key).rest));
+    if (rows.size() == scan) page.next = manifest.digest;
+    HANSA_TRY(const ManifestRecord record, decode_manifest(row.value));
+    if (record.upstream.empty()) continue;
+    manifest.upstream = record.upstream;
+    manifest.kind = record.kind;
+    manifest.size = record.size;
+    manifest.stored_ms = record.pushed_ms;
+    manifest.mod = row.mod;
+    manifest.subject = record.subject;
+    HANSA_CHECK(add_tags(view, name, manifest));
+    HANSA_CHECK(add_references(view, name, record, manifest));
+    page.manifests.push_back(std::move(manifest));
+  }
+  return page;
+}
+
+Result<bool> has_pushed_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Digest& digest) {
+  MirroredManifest manifest;
+  manifest.digest = digest;
+  HANSA_CHECK(add_tags(view, name, manifest));
+  return manifest.has_pushed_tag;
+}
+
+bool is_pushed(const TagRecord& tag) {
+  return tag.upstream.empty() && tag.pushed_by != adoption_user;
+}
+
+Result<MirrorTag> mirror_tag(Snapshot& view, const oci::RepositoryName& name, const oci::Tag& tag) {
+  MirrorTag state;
+  HANSA_TRY(const auto stored, view.tag_record(name, tag));
+  HANSA_TRY(const auto visible, view.tag(name, tag));
+  if (stored) state.version.tag = stored->mod;
+  if (stored && visible) {
+    state.digest = stored->record.digest;
+    state.upstream = stored->record.upstream;
+    state.pushed = is_pushed(stored->record);
+  }
+  HANSA_TRY(const auto row, view.get(keys::pending_tag(name, tag)));
+  if (!row) return state;
+  state.version.pending = row->mod;
+  HANSA_TRY(PendingTag pending, decode_pending_tag(row->value));
+  if (pending.replaces != state.version.tag || state.pushed) return state;
+  state.digest = pending.digest;
+  state.upstream = std::move(pending.upstream);
+  state.pending = true;
+  return state;
+}
+
+Result<std::optional<Stored<IncompleteManifest>>> incomplete_manifest(Snapshot& view, const oci::RepositoryName& name,
+                                                                      const oci::Digest& digest) {
+  HANSA_TRY(const auto row, view.get(keys::incomplete(name, digest)));
+  if (!row) return std::optional<Stored<IncompleteManifest>>();
+  HANSA_TRY(IncompleteManifest record, decode_incomplete(row->value));
+  if (oci::Digest::compute(digest.algorithm(), as_bytes(record.body)) != digest) {
+    return make_error(
+        ErrorCode::corrupt, Subject::manifest,
+        "the incomplete manifest " + digest.text() + " in repository " + name.text() + " is damaged; delete it");
+  }
+  return std::optional(Stored<IncompleteManifest>{std::move(record), row->create, row->mod});
+}
+
+Result<bool> has_expired(Snapshot& view, const Stored<IncompleteManifest>& manifest) {
+  HANSA_TRY(const std::int64_t age, view.measured_age(manifest.create));
+  return age >= incomplete_lifetime.count();
+}
+
+Result<std::vector<IncompleteId>> list_incomplete(Snapshot& view, const std::optional<IncompleteId>& after,
+                                                  std::size_t limit) {
+  const std::string from = after ? keys::incomplete(after->repository, after->digest) : std::string();
+  HANSA_TRY(const auto rows, view.range(keys::incomplete_prefix, from, limit));
+  std::vector<IncompleteId> ids;
+  for (const meta::KeyValue& row : rows) {
+    const std::string_view rest = std::string_view(row.key).substr(keys::incomplete_prefix.size());
+    const std::size_t at = rest.find('@');
+    IncompleteId& id = ids.emplace_back();
+    HANSA_TRY(id.repository, oci::RepositoryName::parse(rest.substr(0, at)));
+    HANSA_TRY(id.digest, oci::Digest::parse(rest.substr(at + 1)));
+  }
+  return ids;
+}
+
+Result<std::optional<AwaitedBlob>> find_awaited_blob(Snapshot& view, const oci::RepositoryName& name,
+                                                     const oci::Digest& digest) {
+  HANSA_TRY(const auto rows, view.range(keys::incomplete_of(name), {}, max_incomplete_scanned));
+  std::optional<AwaitedBlob> found;
+  const std::string hex = rows.empty() ? std::string() : digest.hex();
+  for (const meta::KeyValue& row : rows) {
+    // Most records are ruled out without being parsed. A digest that is written with JSON escapes is missed, and its
+    // blob may then have to be fetched again.
+    if (!row.value.contains(hex)) continue;
+    HANSA_TRY(IncompleteManifest record, decode_incomplete(row.value));
+    const Stored<IncompleteManifest> stored{std::move(record), row.create, row.mod};
+    HANSA_TRY(const bool expired, has_expired(view, stored));
+    const auto manifest = oci::parse_manifest(stored.record.media_type, as_bytes(stored.record.body));
+    if (expired || !manifest) continue;
+    for (const oci::Descriptor& blob : manifest->blobs) {
+      if (blob.digest != digest) continue;
+      if (!found) found = AwaitedBlob{stored.record.upstream, blob.media_type, blob.size};
+      if (found->size != blob.size) found->size.reset();
+    }
+  }
+  return found;
+}
+
+}  // namespace hansa::catalog
