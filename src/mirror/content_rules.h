@@ -18,15 +18,19 @@ struct Platform {
   std::string os;
   std::string architecture;
   std::string variant = {};
+  std::string os_version = {};
   bool operator==(const Platform&) const = default;
 };
 
 // Selects children of an index. The default value selects all of them.
 class PlatformFilter {
  public:
-  // An entry is "os/arch", "os/arch/variant", a bare architecture, or "" for children without a platform. An empty list
-  // selects everything. Fails with invalid(config).
+  // An entry is "os/arch", "os/arch/variant", a bare architecture of Linux, a bare operating system, or "" for children
+  // without a platform. The suffix ",osver=10.0.20348" selects one build of Windows. An empty list selects everything.
+  // Fails with invalid(config).
   static Result<PlatformFilter> parse(const std::vector<std::string>& entries);
+  // Compares after resolving aliases, such as "aarch64" and "arm64/v8" for "arm64". A child that is itself an index and
+  // has no platform should be followed without asking.
   bool selects(const Platform& platform) const;
 
  private:
@@ -60,6 +64,13 @@ class ContentRules {
   // These two take the name at the upstream. As in zot, they apply only to periodic sync.
   bool selects_tag(const oci::RepositoryName& upstream, const oci::Tag& tag) const;
   PlatformFilter platforms(const oci::RepositoryName& upstream) const;
+
+  // Returns true if an entry matches the name, even if that entry maps it to no valid local name.
+  bool selects_repository(const oci::RepositoryName& upstream) const;
+  // Returns the upstream's names that the prefixes spell out, such as "alpine" or "library/{redis,nginx}", sorted.
+  std::vector<oci::RepositoryName> literal_names() const;
+  // Returns true if other names than literal_names() can match, so that only the upstream's catalog reveals them.
+  bool needs_catalog() const;
 
  private:
   struct Compiled;
