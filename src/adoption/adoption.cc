@@ -90,7 +90,6 @@ io::Task<Result<void>> adopt_stores(const Ports& ports, std::vector<std::string>
     if (found) running.push_back(store);
   }
   if (running.empty()) co_return Result<void>{};
-  if (ports.after_content) HANSA_CO_CHECK(co_await ports.after_content());
   for (const std::string& store : running) HANSA_CO_CHECK(co_await complete_store(ports, store, task));
   ports.log.info("finished the import", {{"repositories", totals.repositories},
                                          {"manifests", totals.manifests},
@@ -155,7 +154,6 @@ io::Task<Result<void>> adopt_at_start(Ports ports) {
 io::Task<Result<Outcome>> adopt_changes(Ports ports) {
   jobs::TaskLeader leader(ports.store, ports.catalog, std::string(task_name));
   HANSA_CO_TRY(const TaskLeadership task, co_await lead_command(leader));
-  ports.after_content = nullptr;  // It belongs to the first adoption.
   std::vector<std::string> stores;
   for (const auto& [name, store] : ports.stores) stores.push_back(name);
   Totals totals;

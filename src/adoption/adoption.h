@@ -33,9 +33,6 @@ struct Ports {
   std::map<std::string, Store> stores;  // By name: "default" and the subPaths routes.
   // Optional. Receives the progress, such as "importing zot's images from s3://images/zot/ (3 of 20 repositories)".
   std::function<void(std::string activity)> on_activity = nullptr;
-  // Optional. Called by adopt_at_start() on the adopting node after it has adopted at least one repository and before
-  // any node becomes ready. An error ends the start. After a crash or an error it is called again, on any node.
-  std::function<io::Task<Result<void>>()> after_content = nullptr;
 };
 
 // Returns when every store has been adopted, by this node or by another. Once that is recorded, it makes no request to
