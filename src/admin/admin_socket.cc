@@ -164,12 +164,13 @@ io::Task<std::string> answer_gc_run(AdminServices& services) {
   const auto done = co_await services.node.collect();
   if (!done) co_return "error " + done.error().message + "\n";
   const node::Status after = services.node.status();
-  const std::string others = after.members < 2 ? ""
-                                               : "; only one member at a time removes tags and records, so if none "
-                                                 "were removed here, run this on the other members";
+  const std::string others = after.members < 2 || after.bucket
+                                 ? ""
+                                 : "; only one member at a time removes tags and records, so if none "
+                                   "were removed here, run this on the other members";
   co_return "answer retention removed " + std::to_string(after.expired_tags - before.expired_tags) +
       " tags; garbage collection removed " + std::to_string(after.swept_records - before.swept_records) + " records, " +
-      std::to_string(after.swept_blobs - before.swept_blobs) + " files" + others + "\n";
+      std::to_string(after.swept_blobs - before.swept_blobs) + (after.bucket ? " objects" : " files") + others + "\n";
 }
 
 io::Task<std::string> answer_gc_dry_run(AdminServices& services) {

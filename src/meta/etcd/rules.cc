@@ -96,11 +96,25 @@ bool adds_keys(const Commit& commit) {
   return created > commit.deletes.size();
 }
 
+namespace {
+
+// A stateless node attaches node/<id> to the same lease as alive/<id>, so both expire in one revision.
+bool is_expired_registration(const Change& change, const ChangeSet& changes) {
+  constexpr std::string_view prefix = "node/";
+  if (!change.deleted || !change.now.key.starts_with(prefix)) return false;
+  const std::string alive = "alive/" + change.now.key.substr(prefix.size());
+  return std::ranges::any_of(changes.changes, [&](const Change& other) { return other.now.key == alive; });
+}
+
+}  // namespace
+
 Sequence check_sequence(HeadPosition& head, const ChangeSet& changes) {
   const auto is_head = [](const Change& change) { return change.now.key == head_key; };
   const auto found = std::ranges::find_if(changes.changes, is_head);
   if (found == changes.changes.end()) {
-    const auto leased = [](const Change& change) { return is_leased_key(change.now.key); };
+    const auto leased = [&changes](const Change& change) {
+      return is_leased_key(change.now.key) || is_expired_registration(change, changes);
+    };
     return std::ranges::all_of(changes.changes, leased) ? Sequence::follows : Sequence::foreign;
   }
   if (found->deleted) return Sequence::foreign;
