@@ -1,0 +1,59 @@
+// What periodic sync and eviction report to operators. Times are milliseconds since the epoch on the wall clock.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace hansa::mirror::periodic {
+
+inline constexpr std::size_t max_listed_failures = 10;
+inline constexpr std::size_t max_failure_bytes = 400;  // Of one message.
+
+// The result of syncing some repositories.
+struct Tally {
+  std::uint64_t repositories = 0;
+  std::uint64_t copied = 0;     // Tags for which something was stored, if only a new signature.
+  std::uint64_t unchanged = 0;  // Tags.
+  std::uint64_t skipped = 0;    // Tags that are not signed although they must be, or that a client pushed here.
+  std::uint64_t failed = 0;     // Tags and lists.
+  std::uint64_t fetched_bytes = 0;
+  bool retry = false;               // A failure may be temporary.
+  std::vector<std::string> errors;  // The first max_listed_failures different ones, each as one line.
+
+  void add(const Tally& other);
+  bool operator==(const Tally&) const = default;
+};
+
+struct RoundSummary {
+  std::int64_t started_ms = 0;
+  std::int64_t finished_ms = 0;  // For an unfinished round, the time of its latest report.
+  Tally tally;
+};
+
+// The mirrored content of all configured upstreams that have one name.
+struct Usage {
+  std::uint64_t bytes = 0;  // Manifests and blobs. Each digest counts once.
+  std::uint64_t manifests = 0;
+  std::uint64_t limit = 0;       // In bytes. 0 means no limit.
+  std::uint64_t kept_bytes = 0;  // What is never evicted, because it was pushed or periodic sync selects it.
+  bool partial = false;          // There are too many manifests, and only some were counted.
+  bool limit_can_be_met() const { return limit == 0 || kept_bytes <= limit; }
+};
+
+struct UpstreamStatus {
+  std::string name;
+  bool on_demand = false;
+  std::int64_t poll_interval_ms = 0;    // 0 without periodic sync.
+  std::optional<RoundSummary> last;     // The latest finished round.
+  std::optional<RoundSummary> running;  // The reported part of a round that is due or has begun.
+  std::int64_t next_ms = 0;             // When the next round is due. 0 while one is running.
+  Usage usage;
+};
+
+// Returns the output of `hansa sync status --json` (docs/reference/cli.md) as one line.
+std::string to_json(const std::vector<UpstreamStatus>& upstreams);
+
+}  // namespace hansa::mirror::periodic
