@@ -23,7 +23,8 @@ def pytest_collection_modifyitems(config, items):
     # Workers take whole classes in this order. Short tests at the end keep every worker busy until the run is over.
     slow = {item.parent for item in items if item.get_closest_marker('slow')}
     exclusive = {item.parent for item in items if item.get_closest_marker('exclusive')}
-    items.sort(key=lambda item: (item.parent in exclusive, item.parent not in slow, item.path.parent.name != 'cluster'))
+    items.sort(key=lambda item: (item.parent in exclusive, item.parent not in slow,
+                                 item.path.parent.name not in ('cluster', 'bucket')))
 
 
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)

@@ -1,0 +1,145 @@
+"""Checks redirects, sub-paths, garbage collection, scrubs, etcd and the other providers on a bucket."""
+import os
+import shutil
+import subprocess
+import unittest.mock
+
+import pytest
+
+import bucket_testing as bt
+import cluster_testing as ct
+import hansa_testing as ht
+import real_clients
+import store_servers
+
+FAST_GC = {'gc': True, 'gcDelay': '4s', 'gcInterval': '1s'}
+
+
+class Redirects(bt.TestCase):
+    def test_real_clients_download_large_blobs_from_the_bucket(self):
+        real_clients.require()
+        proxy = self.proxy()
+        # Clients refuse redirects to numeric loopback addresses.
+        server = self.server(config=self.store.config(proxy.url.replace('127.0.0.1', 'localhost'), redirectBlobURL=True))
+        image = f'{server.name}/app:v1'
+        with real_clients.Clients(self.directory) as clients:
+            self.assertIsNone(clients.push('skopeo', image, layers=1, files=2, file_size=bt.MIB))
+            for name in real_clients.NAMES:
+                with self.subTest(name):
+                    requests = proxy.record(lambda: self.assertIsNone(clients.pull(name, image)))
+                    self.assertTrue(any('/objects/' in request.path for request in requests), requests)
+        node = bt.client(server)
+        large, small = node.push_blob('app', os.urandom(2 * bt.MIB)), node.push_blob('app', b'small')
+        self.assertNotIn(store_servers.SECRET_KEY, node.expect(307, 'GET', f'/v2/app/blobs/{large}').headers['Location'])
+        node.expect(200, 'HEAD', f'/v2/app/blobs/{large}')
+        node.blob('app', small)
+
+
+@pytest.mark.slow
+class SubPaths(bt.TestCase):
+    def test_each_store_has_its_own_content_and_garbage_collection(self):
+        team, kept = bt.Store(), bt.Store()
+        sub_paths = {'/team': {'storageDriver': team.driver(), **FAST_GC}, '/kept': {'storageDriver': kept.driver()}}
+        node = bt.client(self.server(config=self.store.config(subPaths=sub_paths, **FAST_GC)))
+        stores = {'other/app': self.store, 'team/app': team, 'kept/app': kept}
+        unreferenced = node.push_blob('kept/app', os.urandom(7000))
+        images = {name: node.push_image(name, 'v1', layers=1, layer_size=5000 + n) for n, name in enumerate(stores)}
+        for number, store in enumerate(stores.values()):
+            self.assertEqual([n for n in range(3) if store.keys_of_size(5000 + n)], [number])
+        node.expect(202, 'POST', f'/v2/team/app/blobs/uploads/?mount={images["other/app"][1][1]}&from=other/app')
+
+        node.push_blob('other/app', os.urandom(7001))
+        node.push_blob('team/app', os.urandom(7002))
+        self.assertTrue(ct.tool.wait_until(lambda: not self.store.keys_of_size(7001) and not team.keys_of_size(7002), 180, 0.5),
+                        'unreferenced objects are deleted')
+        node.blob('kept/app', unreferenced)
+        self.assertEqual([len(store.own('objects')) for store in stores.values()], [3, 3, 4])
+        for name, image in images.items():
+            bt.pull(node, name, 'v1', image)
+
+
+class Damage(bt.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.node = self.server(config=self.store.config())
+        self.layers = [os.urandom(200_000), os.urandom(200_001)]
+        for blob in [b'{}', *self.layers]:
+            self.node.push_blob('app', blob)
+        self.node.push_manifest('app', 'v1', ct.manifest_of(b'{}', self.layers))
+
+    def damage(self):
+        """Replaces the first layer in the bucket, removes the second, and empties the cache."""
+        self.node.stop()
+        shutil.rmtree(self.node.root)
+        self.store.put(*self.store.keys_of_size(200_000), os.urandom(200_000))
+        self.store.delete(*self.store.keys_of_size(200_001))
+        self.node.start()
+
+    def push_again(self):
+        for layer in self.layers:
+            ht.wait_for(lambda: self.node.request('HEAD', f'/v2/app/blobs/{ht.sha256(layer)}').status == 404, 60,
+                        'a pusher is asked for the blob')
+            bt.client(self.node).blob('app', self.node.push_blob('app', layer))
+
+    def test_scrub_reports_damaged_objects_and_a_push_repairs_them(self):
+        bt.hansa(self.node, 'scrub')
+        self.damage()
+        done = bt.hansa(self.node, 'scrub', check=False)
+        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
+        for layer in self.layers:
+            self.assertIn(ht.sha256(layer), done.stdout + done.stderr)
+        self.push_again()
+        bt.hansa(self.node, 'scrub')
+
+    def test_pull_of_a_damaged_object_fails_and_a_push_repairs_it(self):
+        self.damage()
+        for layer in self.layers:
+            try:
+                self.assertNotEqual(self.node.request('GET', f'/v2/app/blobs/{ht.sha256(layer)}').status, 200)
+            except ct.NO_ANSWER:
+                pass  # The node closed the connection before the last byte.
+        self.push_again()
+
+
+@pytest.mark.slow
+class Providers(bt.TestCase):
+    def check_two_nodes(self, config):
+        """Pushes a small image and a blob of several parts to one node, and pulls them from the other."""
+        one, two = self.cluster(config, nodes=2).clients(120.0)
+        image = one.push_image('app', 'v1')
+        large = os.urandom(11 * bt.MIB)
+        path = bt.path_of(one.expect(202, 'PATCH', bt.begin_upload(one, 'app'), large, ht.OCTETS))
+        bt.finish_upload(two, path, ht.sha256(large))
+        bt.pull(two, 'app', 'v1', image)
+        part = two.expect(206, 'GET', f'/v2/app/blobs/{ht.sha256(large)}', None, {'Range': 'bytes=9000000-9000099'})
+        self.assertEqual(part.body, large[9_000_000:9_000_100])
+        two.blob('app', ht.sha256(large))
+
+    def test_gcs(self):
+        self.enterContext(unittest.mock.patch.dict(os.environ, STORAGE_EMULATOR_HOST=bt.server_url('gcs')))
+        self.check_two_nodes({'storage': {'storageDriver': {
+            'name': 'gcs', 'bucket': store_servers.BUCKET, 'rootdirectory': bt.new_directory()}}})
+
+    def test_azure(self):
+        self.check_two_nodes({'storage': {'storageDriver': {
+            'name': 'azure', 'container': store_servers.BUCKET, 'rootdirectory': bt.new_directory(),
+            'accountname': store_servers.AZURE_ACCOUNT, 'accountkey': store_servers.AZURE_KEY,
+            'serviceurl': f'{bt.server_url("azure")}/{store_servers.AZURE_ACCOUNT}', 'credentials': {'type': 'shared_key'}}}})
+
+    def test_s3_with_a_redis_that_is_away(self):
+        self.check_two_nodes(self.store.config(cacheDriver={'name': 'redis', 'url': f'redis://127.0.0.1:{ht.free_port()}'}))
+
+    def test_s3_with_etcd(self):
+        ct.TestCase.setUpClass()
+        url, peer = (f'http://127.0.0.1:{port}' for port in ct.tool.free_ports(2))
+        etcd = subprocess.Popen([ct.tool.binaries()[1], f'--data-dir={self.directory}/etcd', f'--listen-client-urls={url}',
+                                 f'--advertise-client-urls={url}', f'--listen-peer-urls={peer}'],
+                                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(etcd.wait)
+        self.addCleanup(etcd.kill)
+        ht.wait_for(lambda: ct.tool.get(f'{url}/health')[0] == 200, 60, 'etcd is healthy')
+        self.check_two_nodes(self.store.config() | {'cluster': {'metadata': {'etcd': {'endpoints': [url]}}}})
+        self.assertEqual(self.store.own('log'), {})
+        # An empty etcd must not make the content look unreferenced.
+        other = {'cluster': {'metadata': {'etcd': {'endpoints': [url], 'prefix': 'other/'}}}}
+        self.assertIn('etcd', self.refused_start(self.store.config() | other))

@@ -1,0 +1,139 @@
+"""Checks a node whose store is slow, throttling or away, and one whose settings for the store are wrong."""
+import concurrent.futures
+import itertools
+import os
+import shutil
+import signal
+
+import pytest
+
+import bucket_testing as bt
+import cluster_testing as ct
+import hansa_testing as ht
+import store_proxy
+import store_servers
+
+
+@pytest.mark.slow
+class Outage(bt.TestCase):
+    def check_outage(self, fault, dynamodb=False):
+        """Injects the fault into the bucket, or with `dynamodb` into the table of the log."""
+        proxy = self.proxy(bt.server_url('dynamodb') if dynamodb else None)
+        config = self.store.config(cacheDriver=store_servers.dynamodb_driver(proxy.url)) if dynamodb else self.store.config(proxy.url)
+        server = self.server(config=config)
+        cached = bt.client(server).push_image('app', 'cached')
+        bt.pull(bt.client(server), 'app', 'cached', cached)
+        blob = os.urandom(1000)
+        requests = [('POST', f'/v2/app/blobs/uploads/?digest={ht.sha256(blob)}', blob, ht.OCTETS),
+                    ('DELETE', '/v2/app/manifests/absent')]
+        with proxy.failing(fault), concurrent.futures.ThreadPoolExecutor() as pool:
+            refusals = [pool.submit(ct.Node(bt.client(server).url, ht.CLIENT_SECONDS).request, *request) for request in requests]
+            bt.pull(bt.client(server), 'app', 'cached', cached)
+            for refusal in refusals:
+                response = refusal.result()
+                self.assertEqual(response.status, 503, response.body)
+                self.assertGreater(int(response.headers['Retry-After']), 0)
+            bt.pull(bt.client(server), 'app', 'cached', cached)
+        ht.wait_for(lambda: server.request(*requests[0]).status == 201, 120, 'pushes succeed again')
+        later = bt.client(server).push_image('app', 'later')
+        self.restart_with_empty_disk(server)
+        bt.pull(bt.client(server), 'app', 'cached', cached)
+        bt.pull(bt.client(server), 'app', 'later', later)
+
+    def restart_with_empty_disk(self, server):
+        server.stop(signal.SIGKILL)
+        shutil.rmtree(server.root)
+        server.start()
+
+    def test_throttling_bucket(self):
+        self.check_outage(store_proxy.error(503, 'SlowDown'))
+
+    def test_absent_bucket(self):
+        self.check_outage(store_proxy.disconnect)
+
+    def test_absent_dynamodb(self):
+        self.check_outage(store_proxy.disconnect, dynamodb=True)
+
+    @pytest.mark.nightly
+    def test_bucket_that_does_not_answer(self):
+        """Lasts as long as the idle timeouts of all attempts."""
+        self.check_outage(store_proxy.hang)
+
+    def test_uncached_blob_is_unavailable_and_not_missing(self):
+        proxy = self.proxy()
+        server = self.server(config=self.store.config(proxy.url))
+        image = bt.client(server).push_image('app', 'v1')
+        self.restart_with_empty_disk(server)
+        with proxy.failing(store_proxy.only(lambda request: '/objects/' in request.path, store_proxy.error(403, 'AccessDenied'))):
+            response = bt.client(server).expect(503, 'GET', f'/v2/app/blobs/{image[1][1]}')
+            self.assertIn('Retry-After', response.headers)
+        bt.pull(bt.client(server), 'app', 'v1', image)
+
+    def test_pushes_succeed_although_answers_to_writes_are_lost(self):
+        proxy, writes = self.proxy(), itertools.count()
+        server = self.server(config=self.store.config(proxy.url))
+        with proxy.failing(store_proxy.only(lambda request: request.kind == 'PUT' and next(writes) % 3 == 0, store_proxy.lose_answer)):
+            images = {tag: bt.client(server).push_image('app', tag) for tag in ('v1', 'v2')}
+        self.restart_with_empty_disk(server)
+        for tag, image in images.items():
+            bt.pull(bt.client(server), 'app', tag, image)
+
+
+class WrongSettings(bt.TestCase):
+    """The node exits with a message that names the setting and the provider's answer."""
+
+    def assert_refused(self, driver, *expected, **storage):
+        config = self.store.config(**storage)
+        config['storage']['storageDriver'] |= driver
+        output = self.refused_start(config)
+        for text in expected:
+            self.assertIn(text, output)
+        self.assertNotRegex(output, f'canary|{store_servers.SECRET_KEY}')
+
+    def test_wrong_secret(self):
+        self.assert_refused({'accesskey': 'test', 'secretkey': 'canary'}, 'storage.storageDriver', 'secretkey', 'SignatureDoesNotMatch')
+
+    def test_unknown_access_key(self):
+        self.assert_refused({'accesskey': 'other', 'secretkey': 'canary'}, 'storage.storageDriver', 'accesskey', 'InvalidAccessKeyId')
+
+    def test_missing_bucket(self):
+        self.assert_refused({'bucket': bt.new_directory()}, 'storage.storageDriver.bucket', 'NoSuchBucket')
+
+    def test_wrong_region(self):
+        """SeaweedFS has no regions, so the proxy gives Amazon's answer."""
+        proxy = self.proxy()
+        with proxy.failing(store_proxy.error(400, 'AuthorizationHeaderMalformed', '<Region>eu-west-1</Region>')):
+            self.assert_refused({'regionendpoint': proxy.url}, 'storage.storageDriver.region', 'AuthorizationHeaderMalformed')
+
+    def test_wrong_endpoint(self):
+        address = f'127.0.0.1:{ht.free_port()}'
+        self.assert_refused({'regionendpoint': address}, 'storage.storageDriver.regionendpoint', address)
+
+    def test_no_permission_to_write(self):
+        """This also holds for a node that joins, which could otherwise become ready and fail every push."""
+        self.server(config=self.store.config()).stop()
+        proxy = self.proxy()
+        with proxy.failing(store_proxy.only(lambda request: request.kind == 'PUT', store_proxy.error(403, 'AccessDenied'))):
+            self.assert_refused({'regionendpoint': proxy.url}, 'storage.storageDriver', 'AccessDenied')
+
+    def test_wrong_secret_of_a_sub_path(self):
+        driver = bt.Store().driver() | {'accesskey': 'test', 'secretkey': 'canary'}
+        self.assert_refused({}, 'storage.subPaths./a.storageDriver', 'SignatureDoesNotMatch', subPaths={'/a': {'storageDriver': driver}})
+
+    def test_wrong_endpoint_of_dynamodb(self):
+        address = f'127.0.0.1:{ht.free_port()}'
+        self.assert_refused({}, 'storage.cacheDriver.endpoint', address, cacheDriver=store_servers.dynamodb_driver(f'http://{address}'))
+        # The failed start must not have tied the bucket to DynamoDB.
+        self.server(config=self.store.config())
+
+    def test_other_place_of_the_log_than_the_cluster_has(self):
+        self.server(config=self.store.config()).stop()
+        self.assert_refused({}, 'cacheDriver', cacheDriver=store_servers.dynamodb_driver(bt.server_url('dynamodb')))
+
+    def test_store_without_create_only_writes(self):
+        def ignore_condition(handler, request):
+            del handler.headers['If-None-Match']
+            handler.relay(request)
+        proxy = self.proxy()
+        with proxy.failing(ignore_condition):
+            self.assert_refused({'regionendpoint': proxy.url}, 'etcd')

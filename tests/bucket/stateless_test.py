@@ -1,0 +1,94 @@
+"""Checks that nothing acknowledged depends on a node or its disk."""
+import json
+import os
+import shutil
+import signal
+import sys
+
+import pytest
+
+import bucket_testing as bt
+import cluster_testing as ct
+import continuous_pushes
+import hansa_testing as ht
+import store_servers
+
+IMAGES_PER_PUSHER = 20 if ht.FULL else 2
+ROUNDS = 5 if ht.FULL else 1
+
+
+@pytest.mark.slow
+class LostNodes(bt.TestCase):
+    def destroy_nodes_during_pushes(self, config):
+        images = []
+        for number in range(ROUNDS):
+            cluster = self.cluster(config, f'generation{number}')
+            pushers = [continuous_pushes.Pusher(f'app{number}/{n}', cluster, layer=50_000) for n in range(3)]
+            for pusher in pushers:
+                self.addCleanup(pusher.end)
+                pusher.start()
+            cluster.wait(lambda: all(len(pusher.done) >= IMAGES_PER_PUSHER for pusher in pushers), 180, 'some pushes')
+            for node in cluster.nodes:
+                node.child.kill()
+            for pusher in pushers:
+                pusher.end()
+            for node in cluster.nodes:
+                node.child.wait()
+                shutil.rmtree(node.data)
+            images += [(pusher.repository, tag, image) for pusher in pushers for tag, image in pusher.done.items()]
+        clients = self.cluster(config, 'successors').clients(60.0)
+        # The dead nodes are still members, and must not hold up a push.
+        images.append(('new', 'v1', clients[0].push_image('new', 'v1')))
+        for client in clients:
+            for image in images:
+                bt.pull(client, *image)
+
+    def test_new_nodes_serve_every_acknowledged_image_from_the_bucket_log(self):
+        self.destroy_nodes_during_pushes(self.store.config())
+
+    def test_new_nodes_serve_every_acknowledged_image_from_dynamodb(self):
+        self.destroy_nodes_during_pushes(self.store.config(cacheDriver=store_servers.dynamodb_driver(bt.server_url('dynamodb'))))
+
+
+class LostLog(bt.TestCase):
+    def test_node_refuses_to_start_until_a_checkpoint_is_restored(self):
+        server = self.server(config=self.store.config())
+        image = bt.client(server).push_image('app', 'v1')
+        bt.hansa(server, 'cluster', 'checkpoint')
+        server.stop(signal.SIGKILL)
+        shutil.rmtree(server.root)
+        for key in self.store.own('log'):
+            self.store.delete(key)
+        self.assertIn('restore', self.refused_start(self.store.config()))
+        bt.hansa(server, 'cluster', 'restore', 'latest')
+        server.start()
+        bt.pull(bt.client(server), 'app', 'v1', image)
+        bt.client(server).push_image('app', 'v2')
+
+
+@pytest.mark.slow
+class Script(ht.TestCase):
+    def script(self, *words):
+        return ht.run(sys.executable, ht.ROOT / 'tools/cluster.py', *words, '--dir', self.directory / 'cluster',
+                      env={**os.environ, 'HANSA_BINARY': str(ht.BINARY)}).stdout
+
+    def test_dev_cluster_runs_its_own_bucket_and_table(self):
+        try:
+            store_servers.S3.require()
+            store_servers.DynamoDb.require()
+        except store_servers.ServerError as problem:
+            ht.missing_tool(str(problem))
+        self.addCleanup(lambda: (self.directory / 'cluster').exists() and self.script('down'))
+        nodes = json.loads(self.script('up', '--store', 's3', '--metadata', 'dynamodb', '--json'))['nodes']
+        image = ct.Node(nodes[0]['url'], 60.0).push_image('app', 'v1')
+        self.script('kill', '2')
+        self.assertEqual(self.script('status').count('stopped'), 1)
+        self.script('start', '2')
+        bt.pull(ct.Node(nodes[1]['url'], 60.0), 'app', 'v1', image)
+        cluster = ct.tool.Cluster.load(self.directory / 'cluster')
+        if ht.FULL:
+            self.script('down')
+            self.script('up')
+            bt.pull(ct.Node(nodes[2]['url'], 60.0), 'app', 'v1', image)
+        self.script('down', '--wipe')
+        self.assertEqual([cluster.server_pid(server) for server in cluster.servers] + cluster.processes(), [None, None])
