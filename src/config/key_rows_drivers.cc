@@ -26,7 +26,7 @@ const std::array<Key, 87> driver_rows =
      "Accept any server certificate; must be false on azure", "s3, azure"},
     {"storage.storageDriver.v4auth", boolean, built, "true", "Use Signature Version 4; must be true", "s3"},
     {"storage.storageDriver.encrypt", boolean, built, "false", "Request server-side encryption", "s3"},
-    {"storage.storageDriver.keyid", text, built, "", "KMS key for encrypt", "s3"},
+    {"storage.storageDriver.keyid", text, built, "", "KMS key for server-side encryption; implies encrypt", "s3"},
     {"storage.storageDriver.storageclass", text, built, "STANDARD",
      "Storage class of the content; NONE sends none", "s3"},
     {"storage.storageDriver.objectacl", text, built, "private", "Canned ACL of the content", "s3"},

@@ -91,7 +91,6 @@ S3Settings read_s3(const DriverSection& in) {
   if (!in.flag("v4auth")) in.error("v4auth", "must be true, because Signature Version 2 is obsolete; remove it");
   out.encrypt = in.flag("encrypt");
   out.kms_key_id = read_header_text(in, "keyid");
-  if (!out.encrypt && !out.kms_key_id.empty()) in.warn("keyid", "has no effect while encrypt is false");
   out.storage_class = in.one_of("storageclass", {"STANDARD", "NONE", "REDUCED_REDUNDANCY", "STANDARD_IA", "ONEZONE_IA",
                                                  "INTELLIGENT_TIERING", "OUTPOSTS", "GLACIER_IR", "EXPRESS_ONEZONE"});
   out.object_acl = in.one_of("objectacl", {"private", "public-read", "public-read-write", "authenticated-read",
