@@ -39,8 +39,9 @@ class Redirects(bt.TestCase):
 class SubPaths(bt.TestCase):
     def test_each_store_has_its_own_content_and_garbage_collection(self):
         team, kept = bt.Store(), bt.Store()
-        sub_paths = {'/team': {'storageDriver': team.driver(), **FAST_GC}, '/kept': {'storageDriver': kept.driver()}}
-        node = bt.client(self.server(config=self.store.config(subPaths=sub_paths, **FAST_GC)))
+        sub_paths = {'/team': {'storageDriver': team.driver()}, '/kept': {'storageDriver': kept.driver()}}
+        server = self.server(config=self.store.config(subPaths=sub_paths))
+        node = bt.client(server)
         stores = {'other/app': self.store, 'team/app': team, 'kept/app': kept}
         unreferenced = node.push_blob('kept/app', os.urandom(7000))
         images = {name: node.push_image(name, 'v1', layers=1, layer_size=5000 + n) for n, name in enumerate(stores)}
@@ -50,12 +51,36 @@ class SubPaths(bt.TestCase):
 
         node.push_blob('other/app', os.urandom(7001))
         node.push_blob('team/app', os.urandom(7002))
+        # The short delay applies only now, because a slow push would lose its blobs to it.
+        server.stop()
+        ht.merge(server.config['storage'], {**FAST_GC, 'subPaths': {'/team': FAST_GC}})
+        server.start()
+        node = bt.client(server)
         self.assertTrue(ct.tool.wait_until(lambda: not self.store.keys_of_size(7001) and not team.keys_of_size(7002), 180, 0.5),
                         'unreferenced objects are deleted')
         node.blob('kept/app', unreferenced)
         self.assertEqual([len(store.own('objects')) for store in stores.values()], [3, 3, 4])
         for name, image in images.items():
             bt.pull(node, name, 'v1', image)
+
+
+class SecuredNodes(bt.TestCase):
+    def test_upload_is_forwarded_through_a_client_port_with_tls_and_passwords(self):
+        """The TLS settings are those of zot's example. A node with another secret is refused."""
+        tls, secret = ht.Certificates(self.directory / 'tls'), self.directory / 'secret'
+        secret.write_text(os.urandom(32).hex())
+        config = self.store.config()
+        config['cluster'] |= {'secretFile': str(secret), 'tls': {'cacert': str(tls.ca)}}
+        one, two = (self.server(name, tls=tls, users={'ann': 'word'}, config=config) for name in ('one', 'two'))
+        blob = os.urandom(1000)
+        path = bt.path_of(one.request('POST', '/v2/app/blobs/uploads/', user='ann'))
+        self.assertEqual(two.request('PATCH', path, blob, ht.OCTETS).status, 401)
+        response = two.request('PUT', f'{path}?digest={ht.sha256(blob)}', blob, ht.OCTETS, 'ann')
+        self.assertEqual(response.status, 201, response.body)
+        self.assertEqual(two.request('GET', f'/v2/app/blobs/{ht.sha256(blob)}', user='ann').body, blob)
+        secret.write_text(os.urandom(32).hex())
+        config['cluster'].pop('tls')
+        self.assertIn('cluster.secretFile', self.refused_start(config))
 
 
 class Damage(bt.TestCase):

@@ -131,9 +131,12 @@ class WrongSettings(bt.TestCase):
         self.assert_refused({}, 'cacheDriver', cacheDriver=store_servers.dynamodb_driver(bt.server_url('dynamodb')))
 
     def test_store_without_create_only_writes(self):
-        def ignore_condition(handler, request):
-            del handler.headers['If-None-Match']
-            handler.relay(request)
+        """The proxy gives Swift's answer."""
+        def refuse_condition(handler, request):
+            fault = store_proxy.error(501, 'NotImplemented') if 'If-None-Match' in handler.headers else store_proxy.Handler.relay
+            fault(handler, request)
         proxy = self.proxy()
-        with proxy.failing(ignore_condition):
-            self.assert_refused({'regionendpoint': proxy.url}, 'etcd')
+        with proxy.failing(refuse_condition):
+            self.assert_refused({'regionendpoint': proxy.url}, 'create-only', 'etcd', 'DynamoDB')
+            config = self.store.config(proxy.url, cacheDriver=store_servers.dynamodb_driver(bt.server_url('dynamodb')))
+            self.server(config=config).push_image('app', 'v1')

@@ -79,8 +79,8 @@ class Mistakes(ht.TestCase):
         self.assertEqual(server.request('GET', '/v2/team/app/manifests/v1').status, 200)
 
     def test_unimplemented_feature_is_reported(self):
-        path = self.config(self.base(storage={'storageDriver': {'name': 's3', 'bucket': 'b', 'region': 'r'}}))
-        self.assert_rejected(path, 'storageDriver', 'not implemented yet')
+        path = self.config(self.base(storage={'subPaths': {'/a': {'rootDirectory': 'a'}}}))
+        self.assert_rejected(path, 'subPaths', 'not implemented yet')
 
     def test_missing_root_directory_is_an_error(self):
         self.assert_rejected(self.config({'http': {'port': '5000'}, 'storage': {}}), 'rootDirectory')
