@@ -1,7 +1,6 @@
 #include "aws/target.h"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <utility>
 
@@ -42,21 +41,6 @@ std::string standard_host(const Scope& scope, bool fips) {
 }
 
 }  // namespace
-
-std::string dns_suffix(std::string_view region) {
-  static constexpr std::array<std::pair<std::string_view, const char*>, 6> partitions = {{
-      {"cn-", "amazonaws.com.cn"},
-      {"eusc-", "amazonaws.eu"},
-      {"us-iso-", "c2s.ic.gov"},
-      {"us-isob-", "sc2s.sgov.gov"},
-      {"us-isof-", "csp.hci.ic.gov"},
-      {"eu-isoe-", "cloud.adc-e.uk"},
-  }};
-  for (const auto& [prefix, suffix] : partitions) {
-    if (region.starts_with(prefix)) return suffix;
-  }
-  return "amazonaws.com";
-}
 
 Result<Target> resolve_target(const TargetSettings& settings, const Environment& environment) {
   const Setting region = choose_region(settings, environment);

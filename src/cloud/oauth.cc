@@ -17,7 +17,6 @@ namespace {
 
 constexpr io::Duration local_connect_timeout = std::chrono::seconds(2);
 constexpr io::Duration token_idle_timeout = std::chrono::seconds(10);
-constexpr std::chrono::seconds assumed_token_lifetime = std::chrono::minutes(10);  // If the service states none.
 constexpr std::uint64_t max_token_lifetime_seconds = 24 * 3600;
 
 // Quotes only the fields that describe an error. Any other body could repeat the request, which contains a secret.
@@ -53,7 +52,7 @@ io::Task<Result<std::string>> call_once(io::HttpClient& http, const TokenRequest
 }
 
 // Azure's metadata service returns a cached token with its original expires_in, so the shortest statement counts.
-std::chrono::seconds token_lifetime(const nlohmann::json& json, io::WallTime now) {
+std::chrono::seconds token_lifetime(const nlohmann::json& json, io::WallTime now, std::chrono::seconds assumed) {
   std::optional<std::uint64_t> seconds = http::parse_decimal(json_text(json, "expires_in"));
   std::optional<std::uint64_t> end = http::parse_decimal(json_text(json, "expires_on"));
   if (const auto time = parse_rfc3339(json_text(json, "expireTime"))) end = unix_seconds(*time);
@@ -61,7 +60,7 @@ std::chrono::seconds token_lifetime(const nlohmann::json& json, io::WallTime now
     const std::uint64_t remaining = *end - std::min(*end, static_cast<std::uint64_t>(unix_seconds(now)));
     seconds = std::min(seconds.value_or(remaining), remaining);
   }
-  return seconds ? std::chrono::seconds(std::min(*seconds, max_token_lifetime_seconds)) : assumed_token_lifetime;
+  return seconds ? std::chrono::seconds(std::min(*seconds, max_token_lifetime_seconds)) : assumed;
 }
 
 }  // namespace
@@ -77,17 +76,18 @@ TokenRequest json_request(std::string url, const std::string& access_token, std:
 }
 
 io::Task<Result<std::string>> call_token_service(const object_store::DriverPorts& ports, TokenRequest request) {
-  co_return co_await io::with_retries({}, ports.random, [&] { return call_once(ports.http, request); });
+  co_return co_await io::with_retries(request.retries, ports.random, [&] { return call_once(ports.http, request); });
 }
 
 io::Task<Result<AccessToken>> request_token(const object_store::DriverPorts& ports, TokenRequest request) {
   const io::WallTime now = ports.clock.wall();
+  const std::chrono::seconds assumed = request.assumed_lifetime;
   HANSA_CO_TRY(const std::string body, co_await call_token_service(ports, std::move(request)));
   const nlohmann::json json = parse_json(body);
   std::string token = json_text(json, "access_token");
   if (token.empty()) token = json_text(json, "accessToken");  // The form of Google's IAM service.
   if (token.empty()) co_return make_error(ErrorCode::unauthenticated, "the token service returned no access token");
-  co_return AccessToken{std::move(token), now + token_lifetime(json, now)};
+  co_return AccessToken{std::move(token), now + token_lifetime(json, now, assumed)};
 }
 
 io::Task<Result<std::string>> read_token_file(io::Disk& disk, std::string path) {

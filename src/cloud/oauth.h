@@ -3,11 +3,13 @@
 // Thread safety: the functions keep no state.
 #pragma once
 
+#include <chrono>
 #include <string>
 
 #include "cloud/credential_cache.h"
 #include "cloud/url.h"
 #include "io/http_client.h"
+#include "io/http_retry.h"
 #include "object_store/driver_ports.h"
 
 namespace hansa::cloud {
@@ -20,6 +22,8 @@ struct TokenRequest {
   io::HttpHeaders headers = {};
   std::string body = {};  // The request is a POST if there is a body, and a GET otherwise.
   bool local = false;     // True for a service on this machine's link, which needs no proxy and connects at once.
+  io::RetryPolicy retries = {};
+  std::chrono::seconds assumed_lifetime = std::chrono::minutes(10);  // Of a token for which the service states none.
 };
 
 TokenRequest form_request(std::string url, const Query& form);

@@ -21,6 +21,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "io/byte_source.h"
 #include "io/task.h"
 #include "oci/manifest.h"
@@ -83,7 +84,7 @@ class Client {
   // Returns as soon as the headers of the response have arrived. `offset` is less than the size, or 0.
   virtual io::Task<Result<BlobDownload>> open_blob(Source source, oci::Digest digest, std::uint64_t offset) = 0;
 
-  // The lists are complete, sorted bytewise and free of duplicates. Invalid names are left out.
+  // The lists are complete, sorted bytewise and free of duplicates. Invalid names are omitted.
   virtual io::Task<Result<std::vector<oci::Tag>>> list_tags(Source source) = 0;
   virtual io::Task<Result<std::vector<oci::RepositoryName>>> list_repositories(Via via) = 0;
   // Uses the referrers API or, if the upstream lacks it, the index at the tag "<algorithm>-<hex>" (spec.md, "Referrers

@@ -26,7 +26,7 @@ struct OAuth2Settings {
   std::string token_url = {};
   std::string assertion_file = {};  // Exactly one of assertion_file and signing_file is set.
   std::string signing_file = {};
-  std::string grant_type = {};  // One of the three above. The default is client_credentials.
+  std::string grant_type = {};  // The default is client_credentials, whose form is also used for unknown types.
   std::string client_id = {};
   std::string client_secret_file = {};
   std::vector<std::string> scopes = {};
@@ -42,8 +42,8 @@ struct Settings {
   std::vector<std::string> urls = {};                     // "[scheme://]host[:port][/path]", in order of preference.
 
   bool tls_verify = true;
-  std::string cert_dir = {};  // certDir: authorities in *.crt, and a client certificate in NAME.cert and NAME.key.
-  bool disable_http2 = false;
+  std::string cert_dir = {};   // certDir: authorities in *.crt, and a client certificate in NAME.cert and NAME.key.
+  bool disable_http2 = false;  // Has no effect, because io::HttpClient speaks only HTTP/1.1.
 
   std::string credentials_file = {};  // extensions.sync.credentialsFile. A helper takes precedence.
   CredentialHelper credential_helper = CredentialHelper::none;

@@ -15,7 +15,6 @@
 namespace hansa::object_store::gcs {
 namespace {
 
-constexpr const char* storage_scope = "https://www.googleapis.com/auth/devstorage.read_write";
 constexpr const char* platform_scope = "https://www.googleapis.com/auth/cloud-platform";  // The IAM service needs it.
 constexpr std::int64_t assertion_lifetime_seconds = 3600;
 constexpr std::int64_t assertion_backdating_seconds = 10;  // Google refuses an assertion from the future.
@@ -85,9 +84,10 @@ io::Task<Result<cloud::TokenRequest>> exchange_request(const DriverPorts& ports,
 
 }  // namespace
 
-Credentials::Credentials(const DriverPorts& ports, Identity identity)
+Credentials::Credentials(const DriverPorts& ports, Identity identity, std::string scope)
     : ports_(ports),
       identity_(std::move(identity)),
+      scope_(std::move(scope)),
       source_token_(ports.clock, ports.log, [this] { return fetch_source_token(); }),
       token_(ports.clock, ports.log, [this] { return fetch_token(); }),
       signer_(ports.clock, ports.log, [this] { return fetch_signer(); }) {}
@@ -95,7 +95,7 @@ Credentials::Credentials(const DriverPorts& ports, Identity identity)
 io::Task<Result<cloud::AccessToken>> Credentials::fetch_source_token() {
   cloud::TokenRequest request;
   if (const auto* account = std::get_if<ServiceAccount>(&identity_.source)) {
-    const char* scope = identity_.impersonation ? platform_scope : storage_scope;
+    const char* scope = identity_.impersonation ? platform_scope : scope_.c_str();
     HANSA_CO_TRY(request, co_await assertion_request(*account, scope, ports_.clock.wall()));
   } else if (const auto* external = std::get_if<ExternalAccount>(&identity_.source)) {
     HANSA_CO_TRY(request, co_await exchange_request(ports_, *external));
@@ -113,7 +113,7 @@ io::Task<Result<cloud::AccessToken>> Credentials::fetch_source_token() {
 io::Task<Result<cloud::AccessToken>> Credentials::fetch_token() {
   if (!identity_.impersonation) co_return co_await fetch_source_token();
   HANSA_CO_TRY(const std::string source, co_await source_token_.get());
-  const nlohmann::json body = {{"scope", nlohmann::json::array({storage_scope})},
+  const nlohmann::json body = {{"scope", nlohmann::json::array({scope_})},
                                {"delegates", identity_.impersonation->delegates}};
   const std::string url = identity_.impersonation->url + ":generateAccessToken";
   auto token = co_await cloud::request_token(ports_, cloud::json_request(url, source, cloud::format_json(body)));

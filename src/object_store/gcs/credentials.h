@@ -11,10 +11,12 @@
 
 namespace hansa::object_store::gcs {
 
+inline constexpr const char* storage_scope = "https://www.googleapis.com/auth/devstorage.read_write";
+
 class Credentials {
  public:
-  // `ports` must outlive this object.
-  Credentials(const DriverPorts& ports, Identity identity);
+  // `ports` must outlive this object. `scope` limits the tokens of service accounts.
+  Credentials(const DriverPorts& ports, Identity identity, std::string scope = storage_scope);
 
   const Identity& identity() const { return identity_; }
   io::Task<Result<std::string>> access_token() { return token_.get(); }
@@ -34,6 +36,7 @@ class Credentials {
 
   const DriverPorts& ports_;
   const Identity identity_;
+  const std::string scope_;
   cloud::CredentialCache<std::string> source_token_;  // Used only with impersonation.
   cloud::CredentialCache<std::string> token_;
   cloud::CredentialCache<std::string> signer_;

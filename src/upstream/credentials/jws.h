@@ -1,0 +1,15 @@
+// Signatures of JSON Web Tokens (RFC 7518, section 3, and RFC 8037).
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace hansa::upstream::credentials {
+
+// Returns the raw signature of `content`. `algorithm` is RS, PS or ES followed by 256, 384 or 512, or EdDSA. Takes a
+// few milliseconds. Fails with ErrorCode::invalid unless `pem` is an unencrypted private key for that algorithm.
+Result<std::string> sign_jws(std::string_view algorithm, std::string_view pem, std::string_view content);
+
+}  // namespace hansa::upstream::credentials

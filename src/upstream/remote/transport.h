@@ -1,0 +1,54 @@
+// Transport sends single requests with the TLS settings and the timeouts of one upstream.
+//
+// Thread safety: may be used from any executor. Await each task before its reference parameters end.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+#include "base/result.h"
+#include "io/http_client.h"
+#include "object_store/driver_ports.h"
+#include "upstream/remote/url.h"
+#include "upstream/settings.h"
+
+namespace hansa::upstream::remote {
+
+inline constexpr int max_redirects = 10;
+
+// Returns the target of a redirect, or nullopt for any other response.
+std::optional<std::string> redirect_location(const io::HttpAnswer& answer);
+
+// Lists certDir. Blocks. Fails with ErrorCode::invalid.
+Result<io::HttpTls> load_tls(const object_store::DriverPorts& ports, const Settings& settings);
+
+// A request that is safe to repeat.
+struct Message {
+  std::string method = "GET";
+  Url url;
+  io::HttpHeaders headers = {};
+  std::string body = {};
+  bool trusted = true;  // Only a trusted server is shown the client certificate.
+};
+
+class Transport {
+ public:
+  Transport(io::HttpClient& http, io::HttpTls tls, io::Duration header_timeout);
+
+  // Follows no redirect. Fails with ErrorCode::unavailable, timeout, disconnected or cancelled.
+  io::Task<Result<io::HttpAnswer>> send(const Message& message) const;
+  // Reads a body to its end. Fails with ErrorCode::too_large, timeout, disconnected or cancelled.
+  io::Task<Result<std::string>> read(io::HttpAnswer& answer, std::size_t limit) const;
+  // Reads the short body of an error or a redirect, which keeps the connection usable. Returns empty text on failure.
+  io::Task<std::string> drain(io::HttpAnswer& answer) const;
+
+ private:
+  io::HttpExchange make_exchange(const Message& message) const;
+
+  io::HttpClient& http_;
+  const io::HttpTls tls_;
+  const io::Duration header_timeout_;
+};
+
+}  // namespace hansa::upstream::remote
