@@ -200,6 +200,8 @@ void read_bucket_settings(const Reader& in, Cluster& out, Problems& problems) {
                    "needs durable local disks, which nodes on a bucket do not have; remove it to keep the metadata in "
                    "the bucket, or use cluster.metadata.etcd");
   }
+  if (in.has("cluster.route"))
+    problems.warn("cluster.route", "has no effect, because every node reads the bucket itself");
   if (in.has("cluster.limits")) problems.warn("cluster.limits", "has no effect, because a bucket needs no replication");
 }
 

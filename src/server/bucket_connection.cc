@@ -68,9 +68,10 @@ io::Task<Result<void>> with_provider_retries(BucketConnection::Ports ports, Prov
     auto done = co_await io::with_deadline(step.attempt_limit, step.attempt());
     if (done || !io::is_transient(done.error().code)) co_return done;
     if (ports.clock.monotonic() - began >= provider_wait) {
+      std::string message = done.error().message;
+      if (!message.contains(step.endpoint_setting)) message += "; check the network and " + step.endpoint_setting;
       co_return make_error(ErrorCode::unavailable,
-                           "the provider was not available for " + config::format_duration(provider_wait) + "; check " +
-                               step.endpoint_setting + " and the network: " + done.error().message);
+                           "gave up after " + config::format_duration(provider_wait) + ": " + message);
     }
     if (first) ports.log.warn("failed to reach the storage provider; retrying", {{"error", done.error().message}});
     HANSA_CO_CHECK(co_await io::sleep_for(provider_retry_delay));
@@ -98,6 +99,9 @@ Result<std::unique_ptr<BucketConnection>> BucketConnection::open(Ports ports, co
   HANSA_CHECK(connection->open_drivers());
   Result<void> connected;
   io::asio::run_until_stopped(ports.loops.executor(0), await_into(connection->connect(purpose), &connected), stop);
+  if (!connected && connected.error().code == ErrorCode::cancelled) {
+    return make_error(ErrorCode::cancelled, "stopped while waiting for the storage provider");
+  }
   HANSA_CHECK(std::move(connected));
   if (config.cluster.etcd) connection->etcd_ = std::make_unique<meta::etcd::GrpcRuntime>();
   return connection;
