@@ -29,6 +29,7 @@
 #include "server/socket_activation.h"
 #include "server/start_pages.h"
 #include "server/version.h"
+#include "server/zot_downloads.h"
 
 namespace hansa::server {
 namespace {
@@ -149,6 +150,11 @@ Result<void> Application::start() {
   HANSA_CHECK(start_node());
   authenticator_ = std::make_unique<auth::BasicAuthenticator>(clock_, *random_, std::move(settings), node_->secret());
   if (!config_.storage.bucket) HANSA_CHECK(import_layouts());
+  if (node_->status().repositories > 0) {
+    startup_.set_activity("importing zot's download counts");
+    import_zot_downloads(cluster_environment(), config_.storage, node_->catalog(),
+                         [this] { return should_abort_start(); });
+  }
   HANSA_CHECK(open_admin_socket());
   serve_api();
   return {};

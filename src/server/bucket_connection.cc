@@ -15,6 +15,7 @@
 #include "object_store/gcs/gcs_store.h"
 #include "object_store/s3/s3_store.h"
 #include "server/cluster_settings.h"
+#include "server/system_ports.h"
 
 namespace hansa::server {
 namespace {
@@ -108,15 +109,7 @@ Result<std::unique_ptr<BucketConnection>> BucketConnection::open(Ports ports, co
 }
 
 object_store::DriverPorts BucketConnection::driver_ports() const {
-  return {.http = *http_,
-          .disk = ports_.disk,
-          .clock = ports_.clock,
-          .random = ports_.random,
-          .log = ports_.log,
-          .environment = [](const std::string& name) {
-            const char* value = std::getenv(name.c_str());
-            return std::string(value == nullptr ? "" : value);
-          }};
+  return system_driver_ports(*http_, ports_.disk, ports_.clock, ports_.random, ports_.log);
 }
 
 Result<void> BucketConnection::open_drivers() {

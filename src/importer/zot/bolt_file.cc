@@ -189,4 +189,12 @@ std::unique_ptr<RecordSource> bolt_bucket(io::Disk& disk, std::string path, std:
   return std::make_unique<BoltBucket>(disk, std::move(path), std::move(bucket));
 }
 
+Result<std::string> bolt_fingerprint(io::Disk& disk, const std::string& path) {
+  HANSA_TRY(const auto file, disk.open(path, io::OpenMode::read));
+  // The first pages contain the number and the root of the last two transactions, and other pages with records.
+  std::string start(2 * max_page_size, '\0');
+  HANSA_CHECK(file->read(0, std::as_writable_bytes(std::span(start))));
+  return std::to_string(fnv1a(start));
+}
+
 }  // namespace hansa::importer::zot

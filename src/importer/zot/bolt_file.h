@@ -15,4 +15,7 @@ namespace hansa::importer::zot {
 // must outlive the source.
 std::unique_ptr<RecordSource> bolt_bucket(io::Disk& disk, std::string path, std::string bucket);
 
+// Returns a short text that differs between databases, and does not change while the file is unchanged. Blocks.
+Result<std::string> bolt_fingerprint(io::Disk& disk, const std::string& path);
+
 }  // namespace hansa::importer::zot

@@ -60,7 +60,7 @@ struct StorePorts {
 struct Timings {
   // Other nodes end this node's lease when they have seen no batch from it for this long.
   io::Duration lease_ttl = std::chrono::seconds(90);
-  io::Duration renew_interval = std::chrono::seconds(30);        // An idle node appends an empty batch this often.
+  io::Duration renew_interval = std::chrono::seconds(45);        // An idle node appends an empty batch this often.
   io::Duration poll_interval = std::chrono::seconds(5);          // An idle node looks for new entries this often.
   io::Duration verify_interval = std::chrono::minutes(1);        // How often Store::verify() runs by itself.
   io::Duration retry_interval = std::chrono::milliseconds(250);  // The first delay after a failure. It grows eightfold.
