@@ -238,6 +238,7 @@ Result<Config> parse(const std::string& file, std::string_view text) {
   out.log_output = in.text("log.output");
   out.audit_output = in.text("log.audit");
   read_extensions(in, out, problems);
+  out.sync = read_sync(in, problems);
   if (!problems.errors.empty()) return make_error(ErrorCode::invalid, Subject::config, lines(file, problems.errors));
   out.warnings = problems.warnings;
   return out;

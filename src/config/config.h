@@ -13,6 +13,7 @@
 #include "config/cluster.h"
 #include "config/limits.h"
 #include "config/storage.h"
+#include "config/sync.h"
 #include "http/server/server.h"
 #include "io/time.h"
 
@@ -44,6 +45,7 @@ struct Config {
   Storage storage;
   Http http;
   Cluster cluster;
+  Sync sync;
   LogLevel log_level = LogLevel::info;
   std::string log_output;                                               // Path. Empty means standard output.
   std::string audit_output;                                             // Path. Empty disables the audit log.

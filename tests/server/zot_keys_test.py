@@ -65,7 +65,7 @@ class ZotKeys(ht.TestCase):
         self.assertNotRegex(self.verify(samples('implemented')).stderr, 'unknown key|not implemented')
 
     def test_harmless_keys_are_accepted(self):
-        done = self.verify(samples('harmless'))
+        done = self.verify(samples('harmless') | {'extensions.sync.registries[].urls': ['https://example.org']})
         self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_each_other_key_is_refused_by_its_name_or_that_of_its_section(self):
