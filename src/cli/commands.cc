@@ -38,6 +38,13 @@ constexpr std::uint64_t max_scrub_rate = 1'000'000;  // MiB per second.
 void announce(const server::Application& application) {
   const auto& config = application.config();
   const std::string host = config.http.address + ":" + std::to_string(application.port());
+  if (!config.sync.registries.empty()) {
+    std::string urls;
+    for (const auto& registry : config.sync.registries) urls += (urls.empty() ? "" : ", ") + registry.connection.urls[0];
+    std::printf("hansa: cache of %s at http://%s, data in %s\n", urls.c_str(), host.c_str(), config.storage.root.c_str());
+    std::fflush(stdout);
+    return;
+  }
   std::printf(
       "hansa: registry at http://%s, data in %s; push with: skopeo copy --dest-tls-verify=false "
       "docker://docker.io/library/alpine:3 docker://%s/alpine:3\n",
@@ -70,10 +77,15 @@ void hide_tokens(std::span<char*> arguments) {
   }
 }
 
-int serve(const std::string& file, const std::string& join) {
+int serve(const std::string& file, const std::string& join, const std::vector<std::string>& mirrors) {
   server::block_signals();
   auto loaded = load_or_default(file);
   if (!loaded) return fail(loaded.error());
+  if (!mirrors.empty()) {
+    auto sync = config::on_demand_mirrors(mirrors);
+    if (!sync) return fail(sync.error());
+    loaded->sync = *std::move(sync);
+  }
   const auto clock = io::asio::real_clock();
   const bool terminal = loaded->log_output.empty() && ::isatty(STDOUT_FILENO) == 1;
   auto log =
@@ -368,6 +380,18 @@ std::optional<std::string> unknown_command(int argc, char** argv) {
   return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
 }
 
+CLI::App* add_serve_command(CLI::App& app, std::string& file, std::string& join, std::vector<std::string>& mirrors) {
+  auto* command = app.add_subcommand("serve", "Run the registry")->footer(serve_help);
+  auto* config = command->add_option("CONFIG", file, "Configuration file in zot's format, JSON or YAML");
+  command->add_option("--join", join, "Join URL of a cluster, used if this machine is not a member yet")
+      ->envname("HANSA_JOIN");
+  command->add_option("--mirror", mirrors, "Cache this registry, without a configuration file; may be repeated")
+      ->type_name("URL")
+      ->allow_extra_args(false)
+      ->excludes(config);
+  return command;
+}
+
 CLI::App* add_import_command(CLI::App& app, ImportArguments& arguments) {
   auto* command = app.add_subcommand("import", "Import a zot root directory or an OCI image layout");
   command->footer(import_help);
@@ -396,6 +420,7 @@ int run_command_line(int argc, char** argv) {
   app.require_subcommand(1);
   std::string file;
   std::string join;
+  std::vector<std::string> mirrors;
   ImportArguments arguments;
   ClusterArguments cluster;
   GcArguments gc;
@@ -403,10 +428,7 @@ int run_command_line(int argc, char** argv) {
   HealthcheckArguments healthcheck;
   bool show_version = false;
   app.add_flag("-v,--version", show_version, "Print the version");
-  auto* serve_command = app.add_subcommand("serve", "Run the registry")->footer(serve_help);
-  serve_command->add_option("CONFIG", file, "Configuration file in zot's format, JSON or YAML");
-  serve_command->add_option("--join", join, "Join URL of a cluster, used if this machine is not a member yet")
-      ->envname("HANSA_JOIN");
+  auto* serve_command = add_serve_command(app, file, join, mirrors);
   auto* verify_command = app.add_subcommand("verify", "Check a configuration file")->footer(verify_help);
   verify_command->add_option("CONFIG", file, "Configuration file")->required();
   auto* schema_command =
@@ -434,7 +456,7 @@ int run_command_line(int argc, char** argv) {
     return help ? app.exit(error) : usage;
   }
   hide_tokens({argv, static_cast<std::size_t>(argc)});
-  if (serve_command->parsed()) return serve(file, join);
+  if (serve_command->parsed()) return serve(file, join, mirrors);
   if (cluster_command->parsed() || cluster.mirrors->parsed()) return run_cluster_command(cluster);
   if (verify_command->parsed()) return verify(file);
   if (scrub_command->parsed()) return scrub(file, scrub_rate * MiB);

@@ -19,7 +19,8 @@ inline constexpr const char* serve_help =
 Examples:
   hansa serve                          Listen on 127.0.0.1:5000, with data in the user's state directory
   hansa serve config.json              Run a single node, or restart a cluster member
-  hansa serve --join URL config.json   Join a cluster)";
+  hansa serve --join URL config.json   Join a cluster
+  hansa serve --mirror docker.io       Run a pull-through cache of Docker Hub on 127.0.0.1:5000)";
 
 inline constexpr const char* verify_help = R"(Reports every error in the file, and warns about keys that have no effect.
 

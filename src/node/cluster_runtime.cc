@@ -100,7 +100,7 @@ std::unique_ptr<registry::BlobPlane> ClusterRuntime::make_plane(catalog::Catalog
                                               .redirects = *redirect_selector_});
 }
 
-void ClusterRuntime::serve(registry::RegistryService& registry) {
+void ClusterRuntime::serve(registry::RegistryService& registry, mirror::Mirror* mirror) {
   registry_ = &registry;
   drain_ = std::make_unique<DrainDriver>(
       DrainDriver::Ports{
@@ -115,6 +115,7 @@ void ClusterRuntime::serve(registry::RegistryService& registry) {
   heartbeats_->serve(*dispatch, boot_);
   exchange_->serve(*dispatch);
   registry.serve(*dispatch);
+  if (mirror != nullptr) mirror->serve(*dispatch);
   parts_.ports.peers->serve([dispatch](io::NodeId from, io::PeerRequest request) {
     return dispatch->handle(std::move(from), std::move(request));
   });

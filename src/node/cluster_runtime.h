@@ -62,7 +62,9 @@ class ClusterRuntime {
   }
   registry::ClusterDependencies registry_parts();
   std::unique_ptr<registry::BlobPlane> make_plane(catalog::Catalog& catalog, blob::BlobStore& blobs);
-  void serve(registry::RegistryService& registry);
+  void serve(registry::RegistryService& registry, mirror::Mirror* mirror);  // `mirror` may be null.
+  // See Node::update_rules().
+  void update_rules(const std::map<std::string, std::string>& changes) { driver_->update_settings(changes); }
   void run(io::TaskScope& scope);
   // See Node::begin_shutdown().
   void begin_shutdown() { heartbeats_->begin_shutdown(); }

@@ -192,7 +192,6 @@ Result<void> DiskNode::open_blobs() {
     plane_ = std::make_unique<registry::LocalDisk>(*catalog_, *blobs_);
   }
   open_registry(identity_.node, identity_.boot, std::move(cluster));
-  if (cluster_) cluster_->serve(*registry_);
   return {};
 }
 
@@ -260,6 +259,8 @@ io::Task<Result<void>> DiskNode::open() {
   HANSA_CO_CHECK(co_await register_node());
   auto open_stores = [this] { return open_blobs(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
+  start_mirror();
+  if (cluster_) cluster_->serve(*registry_, mirror_.get());
   start_maintenance();
   if (check_files_) scope_.spawn("check", check_files());
   if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());

@@ -36,6 +36,9 @@ class DiskNode final : public NodeBase {
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
     if (etcd_store_) etcd_store_->set_endpoints(std::move(endpoints));
   }
+  void update_rules(const std::map<std::string, std::string>& changes) override {
+    if (cluster_) cluster_->update_rules(changes);
+  }
   io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) override;
 
  private:

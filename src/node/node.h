@@ -40,6 +40,8 @@
 #include "meta/feed.h"
 #include "meta/log/commit_log.h"
 #include "meta/log/store.h"
+#include "mirror/mirror.h"
+#include "mirror/periodic/periodic.h"
 #include "object_store/object_store.h"
 #include "registry/registry.h"
 
@@ -149,6 +151,12 @@ struct BucketOptions {
   std::function<void(std::string activity)> on_activity = nullptr;
 };
 
+// The settings of a node that can mirror other registries. It may start without upstreams and get them later.
+struct MirrorOptions {
+  mirror::Upstreams upstreams;
+  std::function<bool(const oci::RepositoryName&)> is_public = nullptr;  // See mirror::Ports.
+};
+
 // The number of corrupt files that a cluster member keeps in quarantine. It can be small, because other members have
 // intact replicas.
 inline constexpr std::size_t max_quarantined_in_cluster = 100;
@@ -184,6 +192,7 @@ struct Options {
   std::function<void()> displaced = nullptr;
   std::optional<ClusterOptions> cluster;
   std::optional<BucketOptions> bucket;
+  std::optional<MirrorOptions> mirror;
 };
 
 // A snapshot of the node's state for metrics. Counters are totals since the node started.
@@ -235,7 +244,17 @@ class Node {
   // Stops maintenance and closes the stores. No registry call may be in progress.
   virtual io::Task<void> stop() = 0;
 
+  // Returns the registry of the stored content. It never asks an upstream; mirror()->registry() does.
   virtual registry::Registry& registry() = 0;
+  // These two return null without Options::mirror. The objects are valid until stop().
+  virtual mirror::Mirror* mirror() = 0;
+  virtual mirror::periodic::Periodic* periodic_sync() = 0;
+  // Starts periodic sync and eviction unless they are running. They wait for this call because an import must come
+  // first. Requires Options::mirror. Call it on Ports::executor.
+  virtual void start_periodic_sync() = 0;
+  // Changes some of ClusterOptions::rules after a reload. An empty value removes the rule. The other members see the
+  // change within seconds. Does nothing on a single node. Call it on Ports::executor.
+  virtual void update_rules(const std::map<std::string, std::string>& changes) = 0;
   // Returns a secret known only to this node, or to the members of its cluster. It survives restarts.
   virtual std::string secret() const = 0;
   virtual Status status() = 0;

@@ -74,11 +74,44 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
   options.max_upload_bytes_per_client = options_.max_upload_bytes_per_client;
   options.manifest_cache = options_.manifest_cache;
   if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
-  registry_ =
-      registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(options), std::move(cluster));
+  registry_ = registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(options), cluster);
+  if (options_.mirror) open_mirror(id, cluster);
+}
+
+void NodeBase::open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster) {
+  mirror_ = mirror::make_mirror({.registry = *registry_,
+                                 .catalog = *catalog_,
+                                 .plane = *plane_,
+                                 .clock = ports_.clock,
+                                 .random = ports_.random,
+                                 .log = ports_.log,
+                                 .cluster = cluster,
+                                 .pulls = counters_.get(),
+                                 .is_public = options_.mirror->is_public},
+                                {.secret = secret()});
+  mirror_->set_upstreams(std::exchange(options_.mirror->upstreams, {}));
+  periodic_ = mirror::periodic::make_periodic({.copier = *mirror_,
+                                               .upstreams = [this] { return mirror_->upstreams(); },
+                                               .via = mirror_->via(),
+                                               .store = metadata(),
+                                               .catalog = *catalog_,
+                                               .clock = ports_.clock,
+                                               .log = ports_.log,
+                                               .node = id,
+                                               .peers = cluster ? mirror::periodic::responsive_peers(*cluster) : nullptr});
+}
+
+void NodeBase::start_mirror() {
+  if (mirror_) mirror_->start(mirror_scope_);
+}
+
+void NodeBase::start_periodic_sync() {
+  if (!periodic_scope_) periodic_->start(periodic_scope_.emplace(ports_.executor));
 }
 
 io::Task<void> NodeBase::end_work() {
+  if (periodic_scope_) co_await periodic_scope_->close();
+  if (mirror_) co_await mirror_scope_.close();
   co_await scope_.close();
   if (registry_) {
     auto kept = co_await registry_->close_uploads();
@@ -94,6 +127,8 @@ io::Task<void> NodeBase::end_work() {
 
 void NodeBase::close_registry() {
   maintenance_.reset();
+  periodic_.reset();
+  mirror_.reset();
   registry_.reset();
   plane_.reset();
   counters_.reset();

@@ -25,6 +25,9 @@ class NodeBase : public Node {
   virtual io::Task<Result<void>> open() = 0;
 
   registry::Registry& registry() override { return *registry_; }
+  mirror::Mirror* mirror() override { return mirror_.get(); }
+  mirror::periodic::Periodic* periodic_sync() override { return periodic_.get(); }
+  void start_periodic_sync() override;
   catalog::Catalog& catalog() override { return *catalog_; }
   io::Task<void> await_uploads(io::Duration limit) override { return registry_->await_uploads(limit); }
   io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
@@ -45,7 +48,7 @@ class NodeBase : public Node {
 
  protected:
   NodeBase(Ports ports, Options options)
-      : ports_(std::move(ports)), options_(std::move(options)), scope_(ports_.executor) {}
+      : ports_(std::move(ports)), options_(std::move(options)), scope_(ports_.executor), mirror_scope_(ports_.executor) {}
 
   virtual Result<cluster::StatusInput> collect_status() = 0;
   // Adds the figures that depend on the deployment. Called only while the node is running.
@@ -57,9 +60,11 @@ class NodeBase : public Node {
   meta::etcd::StoreOptions etcd_options() const;
   // Waits for the store and opens the catalog on it.
   io::Task<Result<void>> open_catalog(meta::ReplicatedStore& store);
-  // Creates the pull counters and the registry on plane_. `boot` identifies this run of node `id`.
+  // Creates the pull counters, the registry on plane_, and the mirror. `boot` identifies this run of node `id`.
   void open_registry(const std::string& id, const std::string& boot,
                      std::optional<registry::ClusterDependencies> cluster);
+  // Lets the mirror, if there is one, accept requests. Call it on the executor.
+  void start_mirror();
   // Ends the background tasks and saves what they leave. The stores must still be open.
   io::Task<void> end_work();
   // Destroys the registry and its jobs, which releases their leases. The stores must still be open.
@@ -74,9 +79,18 @@ class NodeBase : public Node {
   catalog::RecentPulls recent_pulls_;
   std::unique_ptr<registry::BlobPlane> plane_;
   std::unique_ptr<registry::RegistryService> registry_;
+  std::unique_ptr<mirror::Mirror> mirror_;
+  std::unique_ptr<mirror::periodic::Periodic> periodic_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;
   io::TaskScope scope_;
   std::atomic<bool> running_ = false;  // From the end of open() until stop().
+
+ private:
+  void open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster);
+
+  // These close before scope_, in which the blob plane works.
+  io::TaskScope mirror_scope_;
+  std::optional<io::TaskScope> periodic_scope_;  // Set by start_periodic_sync().
 };
 
 }  // namespace hansa::node

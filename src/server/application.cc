@@ -145,6 +145,9 @@ Result<void> Application::start() {
   limits_ = find_limits(config_.http.limits, config_.storage.bucket || (member && *member), log_);
   HANSA_TRY(auto settings, auth_settings(config_, log_));
   loops_ = std::make_unique<io::asio::EventLoops>();
+  mirroring_ = std::make_unique<Mirroring>(Mirroring::Ports{*disk_, clock_, *random_, *loops_, log_});
+  mirroring_->set_access(config_.http);
+  HANSA_CHECK(mirroring_->configure(config_.sync));
   HANSA_CHECK(check_data_directory(config_));
   HANSA_CHECK(answer_during_startup());
   HANSA_CHECK(start_node());
@@ -155,6 +158,7 @@ Result<void> Application::start() {
     import_zot_downloads(cluster_environment(), config_.storage, node_->catalog(),
                          [this] { return should_abort_start(); });
   }
+  mirroring_->apply(*node_);
   HANSA_CHECK(open_admin_socket());
   serve_api();
   return {};
@@ -234,6 +238,7 @@ Result<void> Application::start_node() {
                     .log = log_,
                     .traffic = &traffic_};
   node::Options options = node_options(config_);
+  options.mirror = mirroring_->node_options();
   options.open_blobs = limits_.open_blobs;
   options.max_uploads = limits_.limits.uploads;
   options.max_uploads_per_client = limits_.limits.uploads_per_client;
@@ -286,7 +291,7 @@ void Application::serve_api() {
   metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
       .version = std::string(version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
-  api::Services services{.registry = node_->registry(),
+  api::Services services{.registry = node_->mirror()->registry(),
                          .authenticator = *authenticator_,
                          .metrics = *metrics_,
                          .log = log_,
@@ -365,6 +370,7 @@ Result<void> Application::open_admin_socket() {
 
 metrics::NodeNumbers Application::numbers() {
   metrics::NodeNumbers out = node_numbers(*node_);
+  mirroring_->add_numbers(*node_, out);
   out.certificate_expiries = certificates_.all();
   if (cluster_) cluster_->add_numbers(out);
   if (const http::Server* server = listening_.load()) {
@@ -480,6 +486,7 @@ void Application::stop() {
   // The server's handler refers to the node, so destroy the server first.
   server_.reset();
   node_.reset();
+  mirroring_.reset();
   if (cluster_) cluster_->stop();
   cluster_.reset();
   loops_.reset();

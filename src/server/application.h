@@ -30,6 +30,7 @@
 #include "server/certificate_expiries.h"
 #include "server/log.h"
 #include "server/member_bootstrap.h"
+#include "server/mirroring.h"
 #include "server/open_files.h"
 #include "server/watch.h"
 
@@ -75,6 +76,7 @@ class Application {
   void begin_shutdown();
   void notify(std::string_view state);  // Sends `state` to the service manager and logs a failure.
   void reload();
+  bool reload_sync(const config::Sync& sync);
   void reopen_logs();
   void accept_admin_connection();
   io::Task<Result<std::string>> cluster_command(std::string verb, std::string argument);
@@ -96,6 +98,7 @@ class Application {
   std::unique_ptr<MemberBootstrap> cluster_;                  // Null on a single node with local storage.
   std::atomic<const http::Handler*> peer_handler_ = nullptr;  // For peer requests on the client port.
   std::atomic<bool> failed_ = false;
+  std::unique_ptr<Mirroring> mirroring_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<auth::BasicAuthenticator> authenticator_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;

@@ -1,8 +1,11 @@
 // Reloads the configuration, the passwords, the certificates and the log files of a running server.
+#include <map>
+#include <string>
 #include <utility>
 
 #include "server/application.h"
 #include "server/auth_settings.h"
+#include "server/cluster_settings.h"
 
 namespace hansa::server {
 namespace {
@@ -32,7 +35,30 @@ bool auth_change_needs_restart(const config::Http& now, const config::Http& fres
   return had_login && (fresh.policy == nullptr || fresh.client_certificates());
 }
 
+// Returns the shared settings that a reload can change. The value of an absent one is empty.
+std::map<std::string, std::string> reloadable_rules(const config::Config& config) {
+  auto rules = rules_of(config);
+  std::map<std::string, std::string> out;
+  for (const char* name : {"http.accessControl", "extensions.sync"}) out[name] = rules[name];
+  return out;
+}
+
+io::Task<void> update_node_rules(node::Node* node, std::map<std::string, std::string> changes) {
+  node->update_rules(changes);
+  co_return;
+}
+
 }  // namespace
+
+bool Application::reload_sync(const config::Sync& sync) {
+  if (const auto configured = mirroring_->configure(sync); !configured) {
+    log_.error("failed to reload the sync settings; keeping the previous ones", {{"error", configured.error().message}});
+    return false;
+  }
+  config_.sync = sync;
+  mirroring_->apply(*node_);
+  return true;
+}
 
 void Application::watch_files() {
   watch_->add({config_.file, config_.http.htpasswd});
@@ -67,11 +93,14 @@ void Application::reload() {
       hydrate_blobs_ = config_.storage.hydrate_blobs = fresh->storage.hydrate_blobs;
       config_.log_level = fresh->log_level;
       log_.set_level(config_.log_level);
+      all_read = reload_sync(fresh->sync);
+      io::asio::run_and_wait(loops_->executor(0), update_node_rules(node_.get(), reloadable_rules(config_)));
     }
   }
   watch_files();  // The password file may have a new path. Watch it before reading it.
   if (auto settings = auth_settings(config_, log_)) {
     authenticator_->replace(std::move(*settings));
+    mirroring_->set_access(config_.http);
   } else {
     all_read = false;
     log_.error("failed to reload the password file; keeping the previous users", {{"error", settings.error().message}});

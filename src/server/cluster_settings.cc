@@ -51,6 +51,7 @@ std::map<std::string, std::string> rules_of(const config::Config& config) {
       {"storage.retention", fingerprint(config.storage.retention.canonical)},
       {"storage.gcInterval", config::format_duration(config.storage.gc_interval)},
       {"http.accessControl", fingerprint(access)}};
+  if (!config.sync.registries.empty()) rules.emplace("extensions.sync", fingerprint(shared_sync_settings(config.sync)));
   if (const auto& window = config.storage.gc_window) rules.emplace("storage.gcTimeWindow", to_string(*window));
   for (const config::SubPath& path : config.storage.sub_paths) {
     const std::string collection = std::string(path.gc ? "gc " : "no gc ") + config::format_duration(path.gc_delay);

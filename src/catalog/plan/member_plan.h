@@ -15,6 +15,11 @@ inline constexpr std::uint64_t durable_copies = 2;  // The write quorum of a clu
 // other than `alive.boot`. Another process is then running as this node, and the caller must stop.
 Result<Plan> plan_alive(const Planning& planning, std::string_view id, const AliveRecord& alive, meta::LeaseId lease);
 
+// Replaces NodeRecord::settings, and attaches the record to `lease` unless that is 0. The plan is empty if the settings
+// are the same, or if node/<id> is absent or belongs to another run than `node.boot`.
+Result<Plan> plan_node_settings(const Planning& planning, std::string_view id, const NodeRecord& node,
+                                meta::LeaseId lease);
+
 // Writes the node's watermark. Fails with ErrorCode::conflict as plan_alive() does, or if the node is registered with
 // another disk.
 Result<Plan> plan_put_watermark(const Planning& planning, std::string_view id, std::string_view boot,

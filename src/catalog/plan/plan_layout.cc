@@ -62,6 +62,17 @@ Result<Plan> plan_alive(const Planning& planning, std::string_view id, const Ali
   return std::move(draft).plan();
 }
 
+Result<Plan> plan_node_settings(const Planning& planning, std::string_view id, const NodeRecord& node,
+                                meta::LeaseId lease) {
+  HANSA_TRY(auto stored, planning.view.node(id));
+  if (!stored || stored->record.boot != node.boot || stored->record.settings == node.settings) return Plan{};
+  stored->record.settings = node.settings;
+  stored->record.operation = planning.operation;
+  Draft draft(planning.operation);
+  draft.same(keys::node(id), stored->mod).put(keys::node(id), encode(stored->record), lease);
+  return std::move(draft).plan();
+}
+
 Result<Plan> plan_put_watermark(const Planning& planning, std::string_view id, std::string_view boot,
                                 const ReplicationWatermark& watermark) {
   HANSA_TRY(const auto node, require_own_run(planning, id, boot));

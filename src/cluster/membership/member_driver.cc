@@ -29,7 +29,7 @@ MemberDriver::MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog
     : store_(store), catalog_(catalog), log_(log), id_(std::move(id)), load_(std::move(load)), lead_(std::move(lead)) {}
 
 io::Task<Result<void>> MemberDriver::start(catalog::NodeRecord record) {
-  record_ = std::move(record);
+  record_ = OwnRecord(std::move(record));
   io::Duration waited{};
   while (true) {
     auto started = co_await try_start();
@@ -48,7 +48,7 @@ io::Task<Result<void>> MemberDriver::start(catalog::NodeRecord record) {
 
 io::Task<Result<void>> MemberDriver::try_start() {
   HANSA_CO_TRY(lease_, co_await store_.lease(alive_ttl));
-  catalog::Planner plan = [id = id_, record = record_, lease = lease_->id()](const catalog::Planning& planning) {
+  catalog::Planner plan = [id = id_, record = record_.get(), lease = lease_->id()](const catalog::Planning& planning) {
     return plan_node_start(planning, id, record, lease);
   };
   auto started = co_await catalog_.submit(std::move(plan));
@@ -64,7 +64,7 @@ bool MemberDriver::was_rolled_back() const {
   if (!view) return false;
   const auto node = view->node(id_);
   if (!node) return false;
-  return !*node || ((*node)->mod < started_at_ && (*node)->record.boot != record_.boot);
+  return !*node || ((*node)->mod < started_at_ && (*node)->record.boot != record_.get().boot);
 }
 
 bool MemberDriver::has_left() const {
@@ -79,7 +79,7 @@ bool MemberDriver::has_liveness_record() const {
   auto view = catalog_.snapshot();
   if (!view) return true;  // Assume that the record exists.
   const auto alive = view->alive(id_);
-  return !alive || (*alive && (*alive)->record.boot == record_.boot);
+  return !alive || (*alive && (*alive)->record.boot == record_.get().boot);
 }
 
 void MemberDriver::run(io::TaskScope& scope) {
@@ -98,7 +98,7 @@ io::Task<void> MemberDriver::alive_loop() {
           "the metadata store no longer has this node's registration, probably after a restore; registering again");
     // For a node that has left, the forced write fails and thereby ends this loop.
     const bool force = must_publish || has_left() || lease_ == nullptr || !lease_->alive() || !has_liveness_record();
-    auto result = rolled_back ? co_await start(record_) : co_await publish_liveness(force);
+    auto result = rolled_back ? co_await start(record_.get()) : co_await publish_liveness(force);
     must_publish = rolled_back || !result;
     if (!result && result.error().code == ErrorCode::cancelled) co_return;
     // These errors mean that another process has taken this node's id, or that the node was forgotten or has left,
@@ -118,6 +118,10 @@ io::Task<void> MemberDriver::alive_loop() {
       co_return;
     }
     if (!result) log_.debug("failed to publish the liveness record; retrying", {{"error", result.error().message}});
+    if (result && record_.has_unpublished_settings()) {
+      const auto published = co_await record_.publish_settings(catalog_, id_, 0);
+      if (!published) log_.debug("failed to publish the settings; retrying", {{"error", published.error().message}});
+    }
     auto slept = co_await io::sleep_for(alive_interval);
     if (!slept) co_return;
   }
@@ -125,7 +129,7 @@ io::Task<void> MemberDriver::alive_loop() {
 
 io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
   catalog::AliveRecord load = load_();
-  load.boot = record_.boot;
+  load.boot = record_.get().boot;
   if (!force && !is_significant_change(published_, load)) co_return Result<void>{};
   if (lease_ == nullptr || !lease_->alive()) {
     HANSA_CO_TRY(lease_, co_await store_.lease(alive_ttl));

@@ -12,11 +12,13 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 
 #include "base/log.h"
 #include "catalog/catalog.h"
 #include "catalog/plan/member_plan.h"
+#include "cluster/membership/own_record.h"
 #include "io/scope.h"
 
 namespace hansa::cluster {
@@ -42,6 +44,8 @@ class MemberDriver {
   // Fails with ErrorCode::conflict if another process is running with this node's id.
   io::Task<Result<void>> start(catalog::NodeRecord record);
   void run(io::TaskScope& scope);
+  // See OwnRecord::update_settings(). Call it on the executor of the loops.
+  void update_settings(const std::map<std::string, std::string>& changes) { record_.update_settings(changes); }
   // Releases the liveness lease.
   void end() { lease_.reset(); }
   // Returns true if this node is no longer a member: another process has taken its id, or it was forgotten or drained.
@@ -70,7 +74,7 @@ class MemberDriver {
   const std::string id_;
   Load load_;
   Lead lead_;
-  catalog::NodeRecord record_;
+  OwnRecord record_;
   catalog::Revision started_at_ = 0;  // node/<id> was written at this revision or later.
   std::unique_ptr<meta::Lease> lease_;
   catalog::AliveRecord published_;

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,6 +21,7 @@
 #include "catalog/plan/stateless_plan.h"
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/membership/membership.h"
+#include "cluster/membership/own_record.h"
 #include "io/log_rate_limiter.h"
 #include "io/scope.h"
 
@@ -49,6 +51,8 @@ class StatelessMember {
   // Registers this node in place of any other with its peer address. Fails as catalog::plan_register() does.
   io::Task<Result<void>> start() { return register_node(catalog::SameAddress::replace); }
   void run(io::TaskScope& scope);
+  // See OwnRecord::update_settings(). Call it on the executor of the loops.
+  void update_settings(const std::map<std::string, std::string>& changes) { record_.update_settings(changes); }
   // Returns true while the node cannot register again because the other members have another secret.
   bool refused() const { return refused_; }
 
@@ -62,7 +66,7 @@ class StatelessMember {
   io::Task<void> cleanup_loop();
 
   const Ports ports_;
-  const catalog::NodeRecord record_;
+  OwnRecord record_;
   const Timing timing_;
   std::unique_ptr<meta::Lease> lease_;
   catalog::Revision peers_applied_ = 0;  // The newest revision that a peer had reported at the previous check.

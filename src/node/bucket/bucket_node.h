@@ -33,6 +33,9 @@ class BucketNode final : public NodeBase {
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
     if (etcd_store_ != nullptr) etcd_store_->set_endpoints(std::move(endpoints));
   }
+  void update_rules(const std::map<std::string, std::string>& changes) override {
+    if (group_) group_->update_rules(changes);
+  }
   io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) override;
 
  private:

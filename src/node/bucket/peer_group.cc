@@ -76,7 +76,7 @@ PeerGroup::PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, cat
                                      [this] { return traffic_of_others(); });
 }
 
-void PeerGroup::serve(registry::RegistryService& registry) {
+void PeerGroup::serve(registry::RegistryService& registry, mirror::Mirror* mirror) {
   registry_ = &registry;
   if (parts_.ports.peer_directory != nullptr) {
     parts_.ports.peer_directory->set([this](const io::NodeId& id) { return address_of(id); });
@@ -85,6 +85,7 @@ void PeerGroup::serve(registry::RegistryService& registry) {
   heartbeats_.serve(*dispatch, members_->self().value());
   exchange_.serve(*dispatch);
   registry.serve(*dispatch);
+  if (mirror != nullptr) mirror->serve(*dispatch);
   if (meta::log::Store* store = parts_.log_store) {
     for (const std::string_view verb : {meta::log::append_verb, meta::log::entries_verb}) {
       dispatch->on(std::string(verb),
@@ -96,8 +97,8 @@ void PeerGroup::serve(registry::RegistryService& registry) {
   });
 }
 
-io::Task<Result<void>> PeerGroup::join(registry::RegistryService& registry, io::TaskScope& scope) {
-  serve(registry);
+io::Task<Result<void>> PeerGroup::join(registry::RegistryService& registry, mirror::Mirror* mirror, io::TaskScope& scope) {
+  serve(registry, mirror);
   HANSA_CO_CHECK(co_await member_.start());
   if (parts_.log_store != nullptr) {
     parts_.log_store->set_peers(

@@ -42,11 +42,13 @@ class PeerGroup {
     return {.peers = *parts_.ports.peers, .members = *members_, .heartbeats = heartbeats_};
   }
   // Serves the peer verbs, registers the node and starts the background tasks in `scope`.
-  io::Task<Result<void>> join(registry::RegistryService& registry, io::TaskScope& scope);
+  io::Task<Result<void>> join(registry::RegistryService& registry, mirror::Mirror* mirror, io::TaskScope& scope);
   // See Node::begin_shutdown().
   void begin_shutdown() { heartbeats_.begin_shutdown(); }
   // Refuses further peer requests, and lets the commit log write without peers.
   void stop_serving();
+  // See Node::update_rules().
+  void update_rules(const std::map<std::string, std::string>& changes) { member_.update_settings(changes); }
   // Waits for the peer requests that are still running after stop_serving(), even if the task is cancelled.
   io::Task<void> await_requests();
 
@@ -60,7 +62,7 @@ class PeerGroup {
  private:
   class RunningRequests;
   PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, catalog::NodeRecord record);
-  void serve(registry::RegistryService& registry);
+  void serve(registry::RegistryService& registry, mirror::Mirror* mirror);
   cluster::MemberLoad sample_load() const;
   std::vector<io::NodeId> ranked_writers() const;
   std::optional<std::string> address_of(const io::NodeId& id) const;
