@@ -4,12 +4,9 @@ DELIBERATE lists the exceptions with their reasons. tests/lib/request_corpus.py 
 """
 import fnmatch
 import http.client
-import json
 import os
 import pathlib
-import shutil
 import socket
-import subprocess
 import unittest
 import urllib.parse
 
@@ -17,6 +14,7 @@ import pytest
 
 import hansa_testing as ht
 import request_corpus as rc
+import upstreams
 
 pytestmark = pytest.mark.release_only
 
@@ -61,25 +59,6 @@ DELIBERATE = {
         'manifest: *schemaVersion* in Docker *', 'manifest: an entry with * size in *',
         'manifest: an empty subject in *', 'manifest: a numeric annotation in index'],
 }
-
-
-class DockerRegistry(ht.Server):
-    """Debian's docker-registry, the reference implementation."""
-
-    def start(self):
-        program = shutil.which('docker-registry') or ht.missing_tool('docker-registry is not installed')
-        self.config_file.write_text(json.dumps({
-            'version': '0.1', 'log': {'level': 'error', 'accesslog': {'disabled': True}},
-            'storage': {'filesystem': {'rootdirectory': str(self.root)}}, 'http': {'addr': f'127.0.0.1:{self.port}'}}))
-        with open(self.log_file, 'ab') as log:
-            self.process = subprocess.Popen([program, 'serve', self.config_file], stdout=log, stderr=log)
-        ht.wait_for(self.answers, ht.START_SECONDS, 'docker-registry answers')
-
-    def answers(self):
-        try:
-            return self.request('GET', '/v2/').status == 200
-        except OSError:
-            return False
 
 
 def in_new_session(server, request):
@@ -149,7 +128,7 @@ class Differential(ht.TestCase):
                 self.assertEqual(response.body, expected, name)
 
     def test_hansa_accepts_what_docker_registry_accepts(self):
-        self.compare(DockerRegistry(self.directory / 'other'))
+        self.compare(upstreams.DockerRegistry(self.directory / 'other'))
 
     @pytest.mark.nightly
     @unittest.skipUnless(ZOT.exists(), 'zot was not found; build it with ./dev zot')

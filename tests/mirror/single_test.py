@@ -1,10 +1,10 @@
 """Checks the parts of a mirror that do not depend on the deployment: --mirror, TLS, signatures and a move from zot."""
-import contextlib
 import json
 import os
 import shutil
-import socket
 import subprocess
+
+import pytest
 
 import bucket_testing as bt
 import cluster_testing as ct
@@ -20,16 +20,19 @@ def url_of(server):
 
 
 class CommandLine(ht.TestCase):
+    @pytest.mark.exclusive  # Another test uses the same fixed port.
     def test_mirror_option_needs_no_configuration(self):
         first, second = self.server('first'), self.server('second')
         images = {'one': first.push_image('one', 'v1', seed=1), 'two': second.push_image('two', 'v1', seed=2)}
-        with contextlib.suppress(OSError), socket.create_connection(('127.0.0.1', BUILT_IN_PORT)):
-            self.skipTest(f'port {BUILT_IN_PORT} is in use')
         process = subprocess.Popen([ht.BINARY, 'serve', '--mirror', url_of(first), '--mirror', url_of(second)], text=True,
-                                   stdout=subprocess.PIPE, env=os.environ | {'XDG_STATE_HOME': str(self.directory)})
+                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                   env=os.environ | {'XDG_STATE_HOME': str(self.directory)})
         self.addCleanup(process.communicate)
         self.addCleanup(process.terminate)
-        self.assertIn(f'cache of {url_of(first)}, {url_of(second)} at', process.stdout.readline())
+        line = process.stdout.readline()
+        if 'in use' in line:
+            self.skipTest(f'port {BUILT_IN_PORT} is in use')
+        self.assertIn(f'cache of {url_of(first)}, {url_of(second)} at', line)
         for repository, digest in images.items():
             self.assertEqual(mt.pull(f'http://127.0.0.1:{BUILT_IN_PORT}', repository, 'v1'), digest)
 

@@ -1,0 +1,225 @@
+#!/usr/bin/env python3
+"""Measures a cold pull by several clients through a mirror of a slow upstream, and the mirror's memory.
+
+The upstream is a Hansa behind one rate-limited link. zot is measured too if ./dev zot has built it.
+HANSA_BENCH_QUICK=1 shrinks the sizes, to check the benchmark itself.
+"""
+import collections
+import concurrent.futures
+import contextlib
+import hashlib
+import http.client
+import json
+import os
+import shutil
+import socket
+import socketserver
+import statistics
+import threading
+import time
+import urllib.parse
+
+import bucket_testing as bt
+import cluster_testing as ct
+import hansa_testing as ht
+import mirror_testing as mt
+import report
+
+HEADING = '## As a mirror'
+QUICK = bool(os.environ.get('HANSA_BENCH_QUICK'))
+ROUNDS, LAYER_MIB, LINK_MIB, MEMORY_MIB = (1, 2, 4, (8, 32)) if QUICK else (3, 16, 8, (64, 2048))
+CLIENTS, LAYERS, PARALLEL_LAYERS = 8, 4, 3  # containerd and docker fetch three layers at a time.
+BLOCK = 64 * 1024
+ZOT = ht.CLIENTS / 'zot-sync'
+DEPLOYMENTS = {'single': 'one node', 'disks': 'three nodes on disks', 'bucket': 'three nodes on a bucket'}
+
+
+class LinkHandler(socketserver.BaseRequestHandler):
+    def handle(self):
+        with socket.create_connection(('127.0.0.1', self.server.target)) as upstream:
+            for end in (upstream, self.request):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            threading.Thread(target=self.copy, args=(self.request, upstream, lambda size: None), daemon=True).start()
+            self.copy(upstream, self.request, lambda size: self.server.transmit(self.client_address[1], size))
+
+    @staticmethod
+    def copy(source, sink, delay):
+        with contextlib.suppress(OSError):
+            while data := source.recv(BLOCK):
+                delay(len(data))
+                sink.sendall(data)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+
+
+class Link(socketserver.ThreadingTCPServer):
+    """A TCP relay whose responses share LINK_MIB per second. `sent` has their bytes by the client's port."""
+    daemon_threads, allow_reuse_address, request_queue_size = True, True, 256
+
+    def __init__(self, target):
+        super().__init__(('127.0.0.1', ht.free_port()), LinkHandler)
+        self.url, self.target = f'http://127.0.0.1:{self.server_address[1]}', target
+        self.sent, self.lock, self.free_at, self.busy_port = collections.Counter(), threading.Lock(), 0.0, None
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+    def transmit(self, port, size):
+        with self.lock:
+            # The link makes up for a few late milliseconds, so that a busy machine does not slow it down.
+            self.free_at = due = max(self.free_at, time.monotonic() - 0.02) + size / (LINK_MIB * bt.MIB)
+            self.sent[port] += size
+            if size == BLOCK:
+                self.busy_port = port
+        time.sleep(max(0.0, due - time.monotonic()))
+
+    def total(self):
+        with self.lock:
+            return sum(self.sent.values())
+
+
+def download(url, path, digest):
+    """Verifies a blob without keeping it, and follows redirects."""
+    target = urllib.parse.urlsplit(url + path)
+    while True:
+        with contextlib.closing(http.client.HTTPConnection(target.netloc, timeout=ht.CLIENT_SECONDS)) as connection:
+            connection.request('GET', target._replace(scheme='', netloc='').geturl())
+            response = connection.getresponse()
+            if response.status == 307:
+                target = urllib.parse.urlsplit(urllib.parse.urljoin(target.geturl(), response.headers['Location']))
+                continue
+            assert response.status == 200, f'GET {target.geturl()}: {response.status} {response.read(500)}'
+            assert f'sha256:{hashlib.file_digest(response, "sha256").hexdigest()}' == digest, f'{path} is incomplete'
+            return
+
+
+def pull(url, repository):
+    """Pulls the first platform of the index, and returns the bytes of its manifests and blobs."""
+    index = mt.content(url, f'/v2/{repository}/manifests/v1')
+    body = mt.content(url, f'/v2/{repository}/manifests/{json.loads(index)["manifests"][0]["digest"]}')
+    blobs = [json.loads(body)['config'], *json.loads(body)['layers']]
+    with concurrent.futures.ThreadPoolExecutor(PARALLEL_LAYERS) as pool:
+        list(pool.map(lambda blob: download(url, f'/v2/{repository}/blobs/{blob["digest"]}', blob['digest']), blobs))
+    return len(index) + len(body) + sum(blob['size'] for blob in blobs)
+
+
+def new_image(upstream):
+    repository = bt.new_directory()
+    mt.push_index(bt.client(upstream), repository, 'v1', layers=LAYERS, layer_size=LAYER_MIB * bt.MIB)
+    return repository
+
+
+def cold_round(upstream, link, urls, interrupt=None):
+    """Returns (upstream bytes, time of the last client) relative to one direct pull, and the most retries of a client.
+
+    `interrupt` is called when half of the image has crossed the link. A client that fails then tries the next node.
+    """
+    repository = new_image(upstream)
+    begin = time.monotonic()
+    size = pull(link.url, repository)
+    direct, before = time.monotonic() - begin, link.total()
+
+    def client(number):
+        for retries in range(len(urls) + 1):
+            try:
+                pull(urls[(number + retries) % len(urls)], repository)
+                return retries
+            except (*ct.NO_ANSWER, AssertionError):
+                if not interrupt or retries == len(urls):
+                    raise
+                assert interrupted.wait(mt.SECONDS)
+        return None
+    interrupted, begin = threading.Event(), time.monotonic()
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        clients = [pool.submit(client, number) for number in range(CLIENTS)]
+        if interrupt:
+            ht.wait_for(lambda: link.total() - before > size / 2, ht.CLIENT_SECONDS, 'half of the image')
+            dead = interrupt()
+            urls = [url for url in urls if url != dead]  # As a load balancer would.
+            interrupted.set()
+        retries = max(future.result() for future in clients)
+    return (link.total() - before) / size, (time.monotonic() - begin) / direct, retries
+
+
+def row(case, rounds, target):
+    fetched, seconds, retries = zip(*rounds)
+    return f'| {case} | {statistics.median(fetched):.3f} | {statistics.median(seconds):.2f} | {max(retries)} | {target} |'
+
+
+def on_demand(url):
+    return mt.sync_config({'urls': [url], 'onDemand': True})
+
+
+def cold_rows(directory, kind):
+    with contextlib.ExitStack() as stack:
+        stack.callback(shutil.rmtree, directory)
+        upstream = stack.enter_context(ht.Server(directory / 'upstream'))
+        link = stack.enter_context(Link(upstream.port))
+        if kind == 'zot':
+            zot = stack.enter_context(ht.Server(directory / 'zot', program=ZOT, config=on_demand(link.url)))
+            return [row('zot without `stream`', [cold_round(upstream, link, [f'http://{zot.name}']) for _ in range(ROUNDS)], '')]
+        mirror = mt.Deployment(stack, directory / 'mirror', kind, on_demand(link.url))
+        rows = [row(DEPLOYMENTS[kind], [cold_round(upstream, link, mirror.urls) for _ in range(ROUNDS)], '1.01, 1.2, 0')]
+
+        def kill():
+            victim = mirror.node_at(link.busy_port)
+            mirror.cluster.kill(victim.number)
+            return victim.url
+        if mirror.cluster:
+            rows.append(row(f'{DEPLOYMENTS[kind]}, a fetching one killed half-way',
+                            [cold_round(upstream, link, mirror.urls, kill)], '-, -, 1'))
+        return rows
+
+
+def push_large_image(upstream, repository, mebibytes):
+    """Pushes an image with one layer, and returns the layer's digest."""
+    blocks, digest, node = [os.urandom(bt.MIB)] * mebibytes, hashlib.sha256(), bt.client(upstream)
+    for block in blocks:
+        digest.update(block)
+    layer = {'mediaType': ht.OCI_LAYER, 'digest': f'sha256:{digest.hexdigest()}', 'size': mebibytes * bt.MIB}
+    node.timeout = ht.CLIENT_SECONDS
+    bt.finish_upload(node, bt.begin_upload(node, repository), layer['digest'], blocks, {'Content-Length': str(layer['size'])})
+    node.push_blob(repository, b'{}')
+    node.push_manifest(repository, 'v1', ct.manifest_of(b'{}', []) | {'layers': [layer]})
+    return layer['digest']
+
+
+def peak_mebibytes(directory, kind, mebibytes):
+    """Returns the highest peak memory of a new node, after a client of each node has pulled a layer at full speed."""
+    with contextlib.ExitStack() as stack:
+        stack.callback(shutil.rmtree, directory)
+        upstream = stack.enter_context(ht.Server(directory / 'upstream'))
+        digest = push_large_image(upstream, 'large', mebibytes)
+        mirror = mt.Deployment(stack, directory / 'mirror', kind, on_demand(f'http://{upstream.name}'))
+        mt.content(mirror.urls[0], '/v2/large/manifests/v1')
+        mt.together(lambda url: download(url, f'/v2/large/blobs/{digest}', digest), mirror.urls)
+        # A HEAD succeeds only once the blob is stored, which includes its upload to a bucket.
+        mirror.wait(lambda: mirror.clients()[0].request('HEAD', f'/v2/large/blobs/{digest}').status == 200, 'the blob is stored')
+        pids = [node.pid for node in mirror.cluster.nodes] if mirror.cluster else [mirror.server.process.pid]
+        return round(max(ht.resident(pid, 'VmHWM') for pid in pids) / bt.MIB)
+
+
+def measure(directory):
+    cold = [line for kind in [*DEPLOYMENTS, *['zot'] * ZOT.exists()] for line in cold_rows(directory / kind, kind)]
+    memory = [f'| {name} | ' + ' | '.join(str(peak_mebibytes(directory / kind, kind, size)) for size in MEMORY_MIB) + ' |'
+              for kind, name in DEPLOYMENTS.items()]
+    return f'''{HEADING}
+
+In `./dev bench mirror`, {CLIENTS} clients pull one platform of a cold image at the same time. It has {LAYERS} layers of {LAYER_MIB} MiB, and
+the link to the upstream carries {LINK_MIB} MiB per second. The upstream bytes include HTTP headers and are relative to the size
+of that platform. The time of the last client is relative to one direct pull. Both are medians of {ROUNDS} rounds, except with
+the kill. All processes share one 2-core machine.
+
+| mirror | upstream bytes | last client | most retries of a client | targets |
+|---|---|---|---|---|
+''' + '\n'.join(cold) + '''
+
+The peak memory of a node in MiB, while one layer is mirrored at full speed:
+
+| mirror | ''' + ' | '.join(f'layer of {size} MiB' for size in MEMORY_MIB) + ' |\n|---|---|---|\n' + '\n'.join(memory) + '\n'
+
+
+if __name__ == '__main__':
+    report.run(__doc__, HEADING, measure)
