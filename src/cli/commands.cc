@@ -40,8 +40,10 @@ void announce(const server::Application& application) {
   const std::string host = config.http.address + ":" + std::to_string(application.port());
   if (!config.sync.registries.empty()) {
     std::string urls;
-    for (const auto& registry : config.sync.registries) urls += (urls.empty() ? "" : ", ") + registry.connection.urls[0];
-    std::printf("hansa: cache of %s at http://%s, data in %s\n", urls.c_str(), host.c_str(), config.storage.root.c_str());
+    for (const auto& registry : config.sync.registries)
+      urls += (urls.empty() ? "" : ", ") + registry.connection.urls[0];
+    std::printf("hansa: cache of %s at http://%s, data in %s\n", urls.c_str(), host.c_str(),
+                config.storage.root.c_str());
     std::fflush(stdout);
     return;
   }

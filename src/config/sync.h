@@ -32,7 +32,7 @@ Sync read_sync(const Reader& in, Problems& problems);
 Result<Sync> on_demand_mirrors(const std::vector<std::string>& urls);
 
 // Returns a text of the settings that decide what is served, copied and evicted, and must therefore match on all
-// members of a cluster. Paths, timeouts and rate limits may differ and are left out.
+// members of a cluster. Paths, timeouts and rate limits may differ and are omitted.
 std::string shared_sync_settings(const Sync& sync);
 
 }  // namespace hansa::config

@@ -90,15 +90,16 @@ void NodeBase::open_mirror(const std::string& id, const std::optional<registry::
                                  .is_public = options_.mirror->is_public},
                                 {.secret = secret()});
   mirror_->set_upstreams(std::exchange(options_.mirror->upstreams, {}));
-  periodic_ = mirror::periodic::make_periodic({.copier = *mirror_,
-                                               .upstreams = [this] { return mirror_->upstreams(); },
-                                               .via = mirror_->via(),
-                                               .store = metadata(),
-                                               .catalog = *catalog_,
-                                               .clock = ports_.clock,
-                                               .log = ports_.log,
-                                               .node = id,
-                                               .peers = cluster ? mirror::periodic::responsive_peers(*cluster) : nullptr});
+  periodic_ =
+      mirror::periodic::make_periodic({.copier = *mirror_,
+                                       .upstreams = [this] { return mirror_->upstreams(); },
+                                       .via = mirror_->via(),
+                                       .store = metadata(),
+                                       .catalog = *catalog_,
+                                       .clock = ports_.clock,
+                                       .log = ports_.log,
+                                       .node = id,
+                                       .peers = cluster ? mirror::periodic::responsive_peers(*cluster) : nullptr});
 }
 
 void NodeBase::start_mirror() {

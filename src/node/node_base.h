@@ -48,7 +48,10 @@ class NodeBase : public Node {
 
  protected:
   NodeBase(Ports ports, Options options)
-      : ports_(std::move(ports)), options_(std::move(options)), scope_(ports_.executor), mirror_scope_(ports_.executor) {}
+      : ports_(std::move(ports)),
+        options_(std::move(options)),
+        scope_(ports_.executor),
+        mirror_scope_(ports_.executor) {}
 
   virtual Result<cluster::StatusInput> collect_status() = 0;
   // Adds the figures that depend on the deployment. Called only while the node is running.

@@ -52,7 +52,8 @@ io::Task<void> update_node_rules(node::Node* node, std::map<std::string, std::st
 
 bool Application::reload_sync(const config::Sync& sync) {
   if (const auto configured = mirroring_->configure(sync); !configured) {
-    log_.error("failed to reload the sync settings; keeping the previous ones", {{"error", configured.error().message}});
+    log_.error("failed to reload the sync settings; keeping the previous ones",
+               {{"error", configured.error().message}});
     return false;
   }
   config_.sync = sync;

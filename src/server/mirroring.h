@@ -9,13 +9,13 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include "base/mutex.h"
 #include "config/config.h"
 #include "io/asio/event_loops.h"
 #include "io/http_client.h"
 #include "metrics/server_metrics.h"
+#include "mirror/settings.h"
 #include "node/node.h"
 
 namespace hansa::server {

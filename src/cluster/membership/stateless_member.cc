@@ -11,7 +11,8 @@ io::Task<Result<void>> StatelessMember::register_node(catalog::SameAddress same_
   if (lease_ == nullptr || !lease_->alive()) {
     HANSA_CO_TRY(lease_, co_await ports_.store.lease(timing_.lease_ttl));
   }
-  catalog::Planner plan = [this, record = record_.get(), lease = lease_->id(), same_address](const catalog::Planning& planning) {
+  catalog::Planner plan = [this, record = record_.get(), lease = lease_->id(),
+                           same_address](const catalog::Planning& planning) {
     return plan_register(planning, ports_.members.self().value(), record, lease, same_address);
   };
   const auto done = co_await ports_.catalog.submit(std::move(plan));
@@ -59,8 +60,10 @@ io::Task<void> StatelessMember::registration_loop() {
     auto slept = co_await io::sleep_for(registration_check_interval);
     if (!slept) co_return;
     if (record_.has_unpublished_settings() && is_registered()) {
-      const auto published = co_await record_.publish_settings(ports_.catalog, ports_.members.self().value(), lease_->id());
-      if (!published) ports_.log.debug("failed to publish the settings; retrying", {{"error", published.error().message}});
+      const auto published =
+          co_await record_.publish_settings(ports_.catalog, ports_.members.self().value(), lease_->id());
+      if (!published)
+        ports_.log.debug("failed to publish the settings; retrying", {{"error", published.error().message}});
     }
     if (!view_may_be_behind() && is_registered()) continue;
     const auto done = co_await restore_registration();

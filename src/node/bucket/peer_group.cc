@@ -97,7 +97,8 @@ void PeerGroup::serve(registry::RegistryService& registry, mirror::Mirror* mirro
   });
 }
 
-io::Task<Result<void>> PeerGroup::join(registry::RegistryService& registry, mirror::Mirror* mirror, io::TaskScope& scope) {
+io::Task<Result<void>> PeerGroup::join(registry::RegistryService& registry, mirror::Mirror* mirror,
+                                       io::TaskScope& scope) {
   serve(registry, mirror);
   HANSA_CO_CHECK(co_await member_.start());
   if (parts_.log_store != nullptr) {
