@@ -290,6 +290,14 @@ PlatformFilter ContentRules::platforms(const oci::RepositoryName& upstream) cons
   return entry != nullptr && entry->platforms ? *entry->platforms : compiled_->platforms;
 }
 
+bool ContentRules::selects_local_tag(const oci::RepositoryName& local, const oci::Tag& tag) const {
+  if (!compiled_ || compiled_->entries.empty()) return true;
+  return std::ranges::any_of(compiled_->entries, [&](const ContentEntry& entry) {
+    const auto name = oci::RepositoryName::parse(entry.to_upstream(local.text()).value_or(""));
+    return name && local_name(*name) == local && selects_tag(*name, tag);
+  });
+}
+
 bool ContentRules::selects_repository(const oci::RepositoryName& upstream) const {
   return !compiled_ || compiled_->entries.empty() || compiled_->find(upstream) != nullptr;
 }

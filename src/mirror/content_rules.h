@@ -65,6 +65,8 @@ class ContentRules {
   bool selects_tag(const oci::RepositoryName& upstream, const oci::Tag& tag) const;
   PlatformFilter platforms(const oci::RepositoryName& upstream) const;
 
+  // Returns true if periodic sync would copy some tag of the upstream to this local tag.
+  bool selects_local_tag(const oci::RepositoryName& local, const oci::Tag& tag) const;
   // Returns true if an entry matches the name, even if that entry maps it to no valid local name.
   bool selects_repository(const oci::RepositoryName& upstream) const;
   // Returns the upstream's names that the prefixes spell out, such as "alpine" or "library/{redis,nginx}", sorted.

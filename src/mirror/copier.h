@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "io/task.h"
 #include "mirror/settings.h"
@@ -27,6 +28,8 @@ struct CopyRequest {
   PlatformFilter platforms = {};
   bool referrers = true;  // Also copy referrers, recursively, and legacy cosign tags if the settings ask for them.
   std::function<void(CopyProgress)> on_progress = nullptr;  // Is called on the caller's executor.
+  // All tags of `remote`, sorted, if the caller has just listed them. Absent cosign tags then cost no request.
+  std::shared_ptr<const std::vector<oci::Tag>> listed_tags = nullptr;
 };
 
 enum class CopyResult : std::uint8_t {

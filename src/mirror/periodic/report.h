@@ -5,7 +5,10 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
+
+#include "base/result.h"
 
 namespace hansa::mirror::periodic {
 
@@ -55,5 +58,6 @@ struct UpstreamStatus {
 
 // Returns the output of `hansa sync status --json` (docs/reference/cli.md) as one line.
 std::string to_json(const std::vector<UpstreamStatus>& upstreams);
+Result<std::vector<UpstreamStatus>> status_from_json(std::string_view text);  // Fails with ErrorCode::invalid.
 
 }  // namespace hansa::mirror::periodic
