@@ -19,6 +19,7 @@ struct SeenRequest {
   http::Query query;
   http::Headers headers;
   std::string body;
+  std::string method;
 
   std::string header(std::string_view name) const { return std::string(headers.get(name).value_or("")); }
   std::string parameter(std::string_view name) const { return std::string(query.get(name).value_or("")); }
@@ -63,7 +64,7 @@ class DriverFixture final : public TestPorts, private io::HttpClient {
   io::Task<http::Response> serve(http::Request& request) {
     auto body = co_await io::read_to_end({request.body, [](io::ByteSource*) {}}, max_response_bytes);
     Response scripted = record({std::string(request.headers.get("Original-Url").value_or("")), request.query,
-                                request.headers, body.value_or("")});
+                                request.headers, body.value_or(""), std::string(to_string(request.method))});
     http::Response response;
     response.status = scripted.status;
     for (auto& [name, value] : scripted.headers) response.headers.add(name, value);
