@@ -251,6 +251,17 @@ TEST_F(UpstreamClient, AFailingUpstreamIsAvoidedUntilItAnswersAgain) {
   for (int call = 0; call < 2; ++call) EXPECT_EQ(outcome(get()), "ok");
 }
 
+TEST(UpstreamHealth, OneSlowRequestDoesNotMakeABusyServerDown) {
+  Health health;
+  health.record_answer({110s});
+  EXPECT_FALSE(health.record_failure("timeout", true, 30s, {130s}));
+  EXPECT_EQ(health.admit({130s}), Health::State::up);
+  EXPECT_TRUE(health.record_failure("timeout", true, 30s, {160s}));
+  EXPECT_EQ(health.admit({189s}), Health::State::down);
+  EXPECT_EQ(health.admit({190s}), Health::State::probe);
+  EXPECT_EQ(health.admit({190s}), Health::State::down);
+}
+
 TEST_F(UpstreamClient, GivesUpOnASilentServer) {
   const http::curl::test::RawServer silent([](const auto& connection) { connection.drain(); });
   settings.urls = {silent.url()};

@@ -34,7 +34,7 @@ class Health {
   std::string last_error();
 
   // These return true if the state has changed between up and down.
-  bool record_answer();
+  bool record_answer(io::MonotonicTime now);
   bool record_failure(std::string error, bool unreachable, io::Duration took, io::MonotonicTime now);
 
   void pause(RequestKind kind, io::Duration duration, io::MonotonicTime now);
@@ -45,6 +45,7 @@ class Health {
   int failed_calls_ HANSA_GUARDED_BY(mutex_) = 0;
   io::Duration avoidance_ HANSA_GUARDED_BY(mutex_){};
   io::MonotonicTime next_probe_ HANSA_GUARDED_BY(mutex_);
+  io::MonotonicTime last_answer_ HANSA_GUARDED_BY(mutex_);
   std::string last_error_ HANSA_GUARDED_BY(mutex_);
   std::array<io::MonotonicTime, request_kinds> paused_until_ HANSA_GUARDED_BY(mutex_);
 };

@@ -186,13 +186,13 @@ io::Task<Result<io::HttpAnswer>> Host::send_authorized(const Request& request, E
 
 void Host::record(const Result<Reply>& reply, const Exchange& exchange, bool is_retry) {
   const std::string url = address_.configured.url();
+  const io::MonotonicTime now = ports_.clock.monotonic();
   if (!reply && reply.error().code == ErrorCode::cancelled) return;
   if (reply || !io::is_transient(reply.error().code)) {
-    if (health_.record_answer()) ports_.log.info("reached an upstream registry again", {{"url", url}});
+    if (health_.record_answer(now)) ports_.log.info("reached an upstream registry again", {{"url", url}});
     return;
   }
   if (is_retry && !exchange.unreachable) return;  // Health counts calls, not attempts.
-  const io::MonotonicTime now = ports_.clock.monotonic();
   if (health_.record_failure(reply.error().message, exchange.unreachable, now - exchange.began, now)) {
     ports_.log.warn("failed to reach an upstream registry", {{"url", url}, {"error", reply.error().message}});
   }
