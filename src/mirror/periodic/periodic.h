@@ -25,6 +25,7 @@
 #include "mirror/periodic/report.h"
 #include "mirror/settings.h"
 #include "registry/service.h"
+#include "upstream/client.h"
 
 namespace hansa::mirror::periodic {
 

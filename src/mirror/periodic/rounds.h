@@ -15,6 +15,7 @@
 #include "io/time.h"
 #include "mirror/periodic/report.h"
 #include "mirror/settings.h"
+#include "oci/name.h"
 
 namespace hansa::mirror::periodic {
 
