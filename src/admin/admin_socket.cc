@@ -13,6 +13,7 @@
 #include <cstring>
 #include <utility>
 
+#include "admin/sync_verbs.h"
 #include "io/wait.h"
 
 namespace hansa::admin {
@@ -227,6 +228,27 @@ io::Task<std::string> answer_cluster(std::string arguments, AdminServices& servi
   co_return "answer " + *answer + "\n";
 }
 
+// Sends `text`. Returns false if the client has disconnected.
+io::Task<bool> send_while_connected(int connection, std::string text) {
+  auto send = [connection, &text] {
+    send_all(connection, text);
+    char c = 0;
+    return ::recv(connection, &c, 1, MSG_PEEK | MSG_DONTWAIT) != 0;
+  };
+  co_return co_await io::blocking(io::Pool::programs, std::move(send));
+}
+
+io::Task<std::string> answer_sync(int connection, std::string command, AdminServices& services) {
+  constexpr std::string_view run_prefix = "sync run ";
+  mirror::periodic::Periodic* periodic = services.node.periodic_sync();
+  if (periodic == nullptr) co_return "error this server does not run sync\n";
+  if (command == "sync status") co_return co_await answer_sync_status(*periodic);
+  services.log.info("received an admin command", {{"command", command}});
+  SendLines send = [connection](std::string text) { return send_while_connected(connection, std::move(text)); };
+  std::string target = command.substr(std::min(command.size(), run_prefix.size()));
+  co_return co_await answer_sync_run(*periodic, std::move(target), std::move(send));
+}
+
 }  // namespace
 
 io::Task<void> serve_connection(int connection, AdminServices& services) {
@@ -245,6 +267,8 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
   } else if (command == "gc run" || command == "gc dry-run" || command == "gc undo" ||
              command.starts_with("gc undo ")) {
     answer = co_await answer_gc(command.substr(gc_prefix.size()), services);
+  } else if (command == "sync status" || command == "sync run" || command.starts_with("sync run ")) {
+    answer = co_await answer_sync(socket.get(), command, services);
   } else if (command.starts_with(backup_prefix)) {
     answer = co_await answer_backup(command.substr(backup_prefix.size()), services);
   } else if (command.starts_with(cluster_prefix)) {

@@ -6,6 +6,7 @@
 //   gc run | gc dry-run | gc undo [REPOSITORY]
 //   backup DIRECTORY
 //   cluster VERB [ARGUMENT]
+//   sync status | sync run [TARGET]
 //
 // The server responds with these lines and closes the connection:
 //   progress BLOBS BYTES     scrub progress, at most a few lines per second
@@ -15,7 +16,11 @@
 //   lost COUNT               the total number of missing blobs
 //   unlisted COUNT           the number of directories and files that could not be listed
 //   done BLOBS BYTES         the last line of a successful scrub
-//   told TEXT                an item that a dry run would remove, or that an undo cannot restore
+//   told TEXT                an item that a dry run would remove, that an undo cannot restore, or that a sync handled
+//   syncing PERMILLE TAGS BYTES [TAG]
+//                            sync progress, a few lines per second; closing the connection cancels the sync
+//   synced REPOSITORIES COPIED UNCHANGED SKIPPED FAILED BYTES
+//                            the last line of a sync that ran to its end
 //   answer TEXT              the last line of any other successful command; text or JSON
 //   error MESSAGE            the last line of a failed command
 //   starting MESSAGE         the only line, for any command, while the server is starting

@@ -16,6 +16,7 @@
 #include "cli/healthcheck_command.h"
 #include "cli/help.h"
 #include "cli/offline_node.h"
+#include "cli/sync_command.h"
 #include "config/check.h"
 #include "config/key_table.h"
 #include "importer/archive.h"
@@ -372,12 +373,12 @@ int import_command(const ImportArguments& arguments) {
 
 // Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
 std::optional<std::string> unknown_command(int argc, char** argv) {
-  const std::vector<std::string> known{"serve",  "verify",  "schema",  "scrub",   "gc",          "backup",
-                                       "import", "version", "cluster", "mirrors", "healthcheck", "ready"};
+  const std::vector<std::string> known{"serve",   "verify",  "schema",  "scrub",       "gc",    "backup", "import",
+                                       "version", "cluster", "mirrors", "healthcheck", "ready", "sync"};
   if (argc < 2 || argv[1][0] == '-' || std::ranges::find(known, argv[1]) != known.end()) return std::nullopt;
   const std::string near = config::nearest(argv[1], known);
   const std::string hint = near.empty() ? "the commands are serve, verify, healthcheck, schema, scrub, gc, backup, "
-                                          "import, version, cluster and mirrors"
+                                          "import, sync, version, cluster and mirrors"
                                         : "did you mean \"" + near + "\"?";
   return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
 }
@@ -426,6 +427,7 @@ int run_command_line(int argc, char** argv) {
   ImportArguments arguments;
   ClusterArguments cluster;
   GcArguments gc;
+  SyncArguments sync;
   BackupArguments backup;
   HealthcheckArguments healthcheck;
   bool show_version = false;
@@ -443,6 +445,7 @@ int run_command_line(int argc, char** argv) {
       ->check(CLI::Range(std::uint64_t{0}, max_scrub_rate));
   add_healthcheck_command(app, healthcheck);
   add_gc_command(app, gc);
+  add_sync_command(app, sync);
   add_backup_command(app, backup);
   auto* version_command = app.add_subcommand("version", "Print the version")->footer("");
   auto* import = add_import_command(app, arguments);
@@ -464,6 +467,7 @@ int run_command_line(int argc, char** argv) {
   if (scrub_command->parsed()) return scrub(file, scrub_rate * MiB);
   if (healthcheck.command->parsed()) return run_healthcheck_command(healthcheck);
   if (gc.command->parsed()) return run_gc_command(gc);
+  if (sync.command->parsed()) return run_sync_command(sync);
   if (backup.command->parsed()) return run_backup_command(backup);
   if (import->parsed()) return import_command(arguments);
   if (schema_command->parsed()) std::printf("%s", config::print_json_schema().c_str());

@@ -47,6 +47,14 @@ Examples:
   hansa scrub config.json
   hansa scrub --rate 50 config.json    Read at most 50 MiB per second)";
 
+inline constexpr const char* sync_help = R"(`run` exits with code 1 if a tag or a list failed. Ctrl-C cancels it.
+
+Examples:
+  hansa sync status config.json
+  hansa sync run config.json                       Sync all upstreams that have a pollInterval
+  hansa sync run docker.io config.json             Sync one of them
+  hansa sync run library/alpine:3.20 config.json   Copy one image, also into a pull-through cache)";
+
 inline constexpr const char* gc_help = R"(Examples:
   hansa gc config.json
   hansa gc --dry-run config.json
