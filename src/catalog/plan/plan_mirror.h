@@ -40,7 +40,7 @@ Result<Plan> plan_remove_incomplete(const Planning& planning, const oci::Reposit
                                     const oci::Digest& digest);
 Result<Plan> plan_remove_pending_tag(const Planning& planning, const oci::RepositoryName& name, const oci::Tag& tag);
 
-// Deletes a mirrored manifest and its tags, like plan_delete_manifest(). Garbage collection later removes the blobs that
+// Deletes a mirrored manifest and its tags, like plan_delete_manifest(). Garbage collection removes the blobs that
 // nothing else references. Evict an index before its children. The plan is empty if the manifest is absent. Fails with
 // ErrorCode::referenced if a client pushed the manifest or one of its tags, or if an index lists it.
 Result<Plan> plan_evict(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest,

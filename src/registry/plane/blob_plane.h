@@ -164,7 +164,7 @@ class BlobPlane {
   virtual io::Task<Result<StoredBlob>> renew(StoredBlob stored) = 0;
 
   // Returns the local store into which a blob::Fetcher can download, so that clients read while the bytes arrive. It is
-  // shared by all repositories, so a file in it gives nobody the right to read it.
+  // shared by all repositories, so a file in it gives no caller the right to read it.
   virtual blob::FetchStore& fetch_store() = 0;
 
   // Commits a link from the repository to the blob. `upstream` is for catalog::LinkUpload. Fails like commit().

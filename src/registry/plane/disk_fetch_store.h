@@ -1,4 +1,4 @@
-// DiskFetchStore lets a blob::Fetcher write into this node's blob store, and knows which staged files are being written.
+// DiskFetchStore lets a blob::Fetcher write into this node's blob store, and knows which staged files are in use.
 //
 // Thread safety: all methods are thread-safe. The blob store must outlive this object, which must outlive its ids.
 #pragma once

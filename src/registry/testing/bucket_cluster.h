@@ -54,6 +54,7 @@ class BucketMember {
                                .on_damage = bucket::damage_handler(*catalog)};
     bucket::StorageOptions options{.cluster_id = "test", .directory = "/cache"};
     options.upload.part_size = test_part_size;
+    options.cache = cache;
     scope = std::make_unique<io::TaskScope>(executor);
     storage = std::make_unique<bucket::Storage>(std::move(ports), std::move(options));
     sim::run(shared_.world, executor, storage->start(*scope));
@@ -64,11 +65,11 @@ class BucketMember {
     registry =
         make_registry(*catalog, *plane, random, log, {.secret = "secret", .max_staleness = std::chrono::hours(1)},
                       ClusterDependencies{.peers = *peer, .members = *members, .heartbeats = *heartbeats});
-    cluster::PeerDispatch dispatch;
+    dispatch = {};
     heartbeats->serve(dispatch, "boot");
     registry->serve(dispatch);
     executor.post([this] { heartbeats->run(*scope); });
-    peer->serve([dispatch](io::NodeId from, io::PeerRequest request) {
+    peer->serve([this](io::NodeId from, io::PeerRequest request) {
       return dispatch.handle(std::move(from), std::move(request));
     });
     shared_.world.run_for(std::chrono::milliseconds(1));
@@ -137,6 +138,7 @@ class BucketMember {
   StoreConnection store;
   std::shared_ptr<node::testing::Rights> rights = std::make_shared<node::testing::Rights>();
   std::map<std::string, BucketStoreOptions> stores = {{"default", {}}, {"/other", {}}};  // Used by the next start().
+  bucket::CacheOptions cache;                                                            // Used by the next start().
   std::unique_ptr<meta::Lease> alive;
   std::unique_ptr<catalog::Catalog> catalog;
   std::unique_ptr<io::TaskScope> scope;
@@ -146,6 +148,7 @@ class BucketMember {
   std::unique_ptr<sim::SimPeer> peer;
   std::unique_ptr<cluster::HeartbeatMonitor> heartbeats;
   std::unique_ptr<RegistryService> registry;
+  cluster::PeerDispatch dispatch;
 
  private:
   const std::string id_;

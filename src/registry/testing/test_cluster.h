@@ -137,7 +137,7 @@ class Member {
         make_registry(*catalog, *plane, random, log,
                       {.secret = "the cluster's", .max_uploads = max_uploads, .max_staleness = std::chrono::hours(1)},
                       ClusterDependencies{.peers = *peer, .members = *members, .heartbeats = *heartbeats});
-    cluster::PeerDispatch dispatch;
+    dispatch = {};
     replication->serve(dispatch);
     relays->serve(dispatch);
     heartbeats->serve(dispatch, "boot");
@@ -145,7 +145,7 @@ class Member {
     replication->run(*scope);
     executor.post([this] { heartbeats->run(*scope); });
     registry->serve(dispatch);
-    peer->serve([this, dispatch](io::NodeId from, io::PeerRequest request) {
+    peer->serve([this](io::NodeId from, io::PeerRequest request) {
       ++asked[request.verb];
       return dispatch.handle(std::move(from), std::move(request));
     });
@@ -242,6 +242,7 @@ class Member {
   std::unique_ptr<cluster::RedirectSelector> redirects;
   std::unique_ptr<BlobPlane> plane;
   std::unique_ptr<RegistryService> registry;
+  cluster::PeerDispatch dispatch;
 
  private:
   template <class T>
