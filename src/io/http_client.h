@@ -38,7 +38,7 @@ struct HttpTls {
 };
 
 inline constexpr Duration default_connect_timeout = std::chrono::seconds(5);
-inline constexpr Duration default_idle_timeout = std::chrono::seconds(30);
+inline constexpr Duration default_idle_timeout = std::chrono::seconds(15);
 
 struct HttpExchange {
   std::string method = "GET";
