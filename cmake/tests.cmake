@@ -52,6 +52,7 @@ hansa_add_simulation("regression seeds" fast --list ${CMAKE_SOURCE_DIR}/sim/regr
 # ./dev test --nightly=seeds runs thousands of seeds.
 hansa_add_simulation("100 single-node seeds" "" --seeds 100 --from 1)
 hansa_add_simulation("125 cluster seeds" "" --cluster --seeds 125 --from 1)
+hansa_add_simulation("60 bucket seeds" "" --bucket --seeds 60 --from 1)
 hansa_add_simulation("20 seeds against the reference registry" "" --oracle --seeds 20 --from 1)
 # A sanitizer replaces the heap that this test measures.
 hansa_add_simulation("memory use stays constant" release-only --memory --seeds 1)

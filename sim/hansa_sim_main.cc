@@ -1,6 +1,7 @@
 // hansa_sim runs a simulated workload for a range of seeds: on one node (the default), on a cluster (--cluster), on a
-// cluster whose responses are compared with a reference registry (--oracle), or on a cluster that is checked for memory
-// growth (--memory). --list runs the seeds listed in a file such as sim/regressions.txt.
+// cluster whose responses are compared with a reference registry (--oracle), on a cluster that is checked for memory
+// growth (--memory), or on stateless nodes with a bucket (--bucket). --list runs the seeds listed in a file such as
+// sim/regressions.txt.
 //
 // For each failing seed it prints the violations and the command that reproduces them. It also minimises the first
 // failure, or every failure with --minimise. tools/seeds.py and tools/mutants.py parse the summary and the "seed N:"
@@ -60,7 +61,7 @@ bool read_number(const char* text, std::uint64_t& out) {
 }
 
 bool read_workload(std::string_view name, hansa::sim::Workload& out) {
-  for (const auto one : {Workload::node, Workload::cluster, Workload::oracle, Workload::memory}) {
+  for (const auto one : {Workload::node, Workload::cluster, Workload::oracle, Workload::memory, Workload::bucket}) {
     if (to_string(one) != name) continue;
     out = one;
     return true;
@@ -68,8 +69,8 @@ bool read_workload(std::string_view name, hansa::sim::Workload& out) {
   return false;
 }
 
-// Reads lines of the form "node|cluster|oracle|memory SEED DESCRIPTION". Lines that start with `#` are comments.
-// Returns false if a line is malformed or the file has no seeds.
+// Reads lines of the form "node|cluster|oracle|memory|bucket SEED DESCRIPTION". Lines that start with `#` are
+// comments. Returns false if a line is malformed or the file has no seeds.
 bool read_list(const char* path, std::vector<Job>& jobs) {
   std::ifstream file(path);
   std::string line;
@@ -133,9 +134,9 @@ bool read_options(int argc, char** argv, Options& options) {
 }
 
 constexpr const char* usage =
-    "usage: hansa_sim [--cluster | --oracle | --memory] [--seeds N] [--from S] [--trace] [--minimise]\n"
+    "usage: hansa_sim [--cluster | --oracle | --memory | --bucket] [--seeds N] [--from S] [--trace] [--minimise]\n"
     "                 [--members N] [--clients N] [--operations N]\n"
-    "                 [--without crashes|disks|corruption|churn|network|etcd|versions|restores|clones]...\n"
+    "                 [--without crashes|disks|corruption|churn|network|etcd|versions|restores|clones|bucket]...\n"
     "       hansa_sim --list FILE [--trace] [--minimise]\n";
 
 }  // namespace

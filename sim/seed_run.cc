@@ -1,7 +1,10 @@
 #include "sim/seed_run.h"
 
 #include <algorithm>
+#include <array>
 
+#include "sim/workloads/bucket_oracle.h"
+#include "sim/workloads/bucket_push_pull.h"
 #include "sim/workloads/cluster_push_pull.h"
 #include "sim/workloads/memory_run.h"
 #include "sim/workloads/oracle_run.h"
@@ -117,6 +120,55 @@ Outcome run_memory(const SeedRun& run, bool verbose) {
   return run_with(world, options, [&](SimCluster& cluster) { return MemoryRun(world, cluster, grace, work); });
 }
 
+BucketClusterOptions draw_bucket_cluster(SimRandom& draw) {
+  constexpr std::size_t max_nodes = 4;
+  constexpr std::array<std::uint64_t, 3> cache_sizes = {0, 100 * KiB, 1 * MiB};
+  return {.nodes = draw.one_in(3) ? draw.between(1, max_nodes) : 3,
+          .grace = std::chrono::seconds(draw.one_in(4) ? 40 : 4),
+          .log_in_table = draw.one_in(3),
+          .sub_path = draw.one_in(4),
+          .cache_bytes = drawn_from(cache_sizes, draw),
+          .checkpoint_entries = draw.one_in(4) ? 200 : draw.between(8, 30),
+          .retention = std::chrono::milliseconds(draw.below(1500))};
+}
+
+Outcome run_bucket(const SeedRun& run, bool verbose) {
+  constexpr std::uint64_t oracle_every = 5;
+  constexpr std::size_t oracle_operations = 50;
+  World world({.seed = run.seed, .order = Order::between_executors});
+  auto draw = world.random("cluster");
+  const bool oracle = run.seed % oracle_every == 0;
+  BucketClusterOptions options = draw_bucket_cluster(draw);
+  options.verbose = verbose;
+  if (run.members != 0) options.nodes = run.members;
+  if (oracle) {  // The reference registry has no garbage collection and only one store.
+    options.grace = std::chrono::hours(24);
+    options.sub_path = false;
+  }
+  BucketPushPullOptions work{.faults = {.crashes = !run.without.contains("crashes"),
+                                        .disks = !run.without.contains("disks"),
+                                        .network = !run.without.contains("network"),
+                                        .bucket = !run.without.contains("bucket")}};
+  if (oracle) work.operations = oracle_operations;
+  if (run.clients != 0) work.clients = run.clients;
+  if (run.operations != 0) work.operations = run.operations;
+  Outcome outcome;
+  {
+    BucketCluster cluster(world, options);
+    const auto run_workload = [&outcome](auto workload) {
+      workload.run_all();
+      collect_workload_results(outcome, workload);
+    };
+    if (oracle) {
+      run_workload(BucketOracle(world, cluster, work.operations, work.faults));
+    } else {
+      run_workload(BucketPushPull(world, cluster, work));
+    }
+  }
+  collect_world_totals(outcome, world);
+  return outcome;
+}
+
 Outcome run_node(const SeedRun& run, bool verbose) {
   World world({.seed = run.seed, .order = Order::between_executors});
   auto draw = world.random("node");
@@ -165,6 +217,7 @@ std::string_view to_string(Workload workload) {
     case Workload::cluster: return "cluster";
     case Workload::oracle: return "oracle";
     case Workload::memory: return "memory";
+    case Workload::bucket: return "bucket";
   }
   return "";
 }
@@ -175,6 +228,7 @@ Outcome run_seed(const SeedRun& run, bool verbose) {
     case Workload::cluster: return run_cluster(run, verbose);
     case Workload::oracle: return run_oracle(run, verbose);
     case Workload::memory: return run_memory(run, verbose);
+    case Workload::bucket: return run_bucket(run, verbose);
   }
   return {};
 }
@@ -212,8 +266,12 @@ SeedRun minimise(SeedRun run, const Fails& fails) {
       break;
     case Workload::oracle: operations = OracleOptions{}.operations; break;
     case Workload::memory: operations = MemoryOptions{}.rounds; break;
+    case Workload::bucket:
+      clients = BucketPushPullOptions{}.clients;
+      operations = BucketPushPullOptions{}.operations;
+      break;
   }
-  if (run.workload == Workload::cluster || run.workload == Workload::oracle) {
+  if (run.workload != Workload::node && run.workload != Workload::memory) {
     shrink(run, fails, &SeedRun::members, run.members != 0 ? run.members : max_members + 1);
   }
   shrink(run, fails, &SeedRun::operations, run.operations != 0 ? run.operations : operations);

@@ -13,7 +13,8 @@ TEST(SeedRunTest, MinimiseRemovesWhatTheFailureDoesNotNeed) {
   };
   const SeedRun smaller = minimise({.workload = Workload::cluster, .seed = 42, .without = {}}, fails);
   EXPECT_EQ(command_of(smaller),
-            "./dev sim --cluster --seeds 1 --from 42 --members 2 --clients 1 --operations 5 --without churn "
+            "./dev sim --cluster --seeds 1 --from 42 --members 2 --clients 1 --operations 5 --without bucket "
+            "--without churn "
             "--without clones --without crashes --without disks --without etcd --without restores --without versions "
             "--trace");
 }

@@ -3,7 +3,7 @@
 //
 // A "not found" response is not recorded. It is also correct for a blob that was garbage-collected, and a client with
 // push permission gets it for a blob whose bytes are temporarily unavailable, so that it uploads them again.
-#include "sim/workloads/cluster_push_pull.h"
+#include "sim/workloads/cluster_clients.h"
 
 namespace hansa::sim {
 namespace {
@@ -16,21 +16,21 @@ std::string content_of(std::uint64_t number) {
 
 }  // namespace
 
-std::vector<oci::RepositoryName> ClusterPushPull::loose_blob_repositories() {
+std::vector<oci::RepositoryName> ClusterClients::loose_blob_repositories() {
   return {*oci::RepositoryName::parse("team/from"), *oci::RepositoryName::parse("team/to")};
 }
 
-std::set<oci::Digest> ClusterPushPull::loose_blob_digests() {
+std::set<oci::Digest> ClusterClients::loose_blob_digests() {
   std::set<oci::Digest> out;
   for (std::uint64_t i = 0; i < loose_blob_count; ++i) out.insert(sha256(content_of(i)));
   return out;
 }
 
-History& ClusterPushPull::blob_history(const oci::RepositoryName& repository, const oci::Digest& digest) {
+History& ClusterClients::blob_history(const oci::RepositoryName& repository, const oci::Digest& digest) {
   return blobs_.try_emplace(repository.text() + "@" + digest.text()).first->second;
 }
 
-io::Task<void> ClusterPushPull::loose_blob_operation(Client& client) {
+io::Task<void> ClusterClients::loose_blob_operation(Client& client) {
   const auto repository = loose_blob_repositories()[client.random.below(loose_blob_repositories().size())];
   const std::string content = content_of(client.random.below(loose_blob_count));
   switch (client.random.below(5)) {
@@ -42,8 +42,8 @@ io::Task<void> ClusterPushPull::loose_blob_operation(Client& client) {
   }
 }
 
-io::Task<void> ClusterPushPull::add_loose_blob(Client& client, oci::RepositoryName repository, std::string content,
-                                               bool by_mount) {
+io::Task<void> ClusterClients::add_loose_blob(Client& client, oci::RepositoryName repository, std::string content,
+                                              bool by_mount) {
   const auto credentials = access(client);
   const auto digest = sha256(content);
   const std::size_t member = draw_member(client);
@@ -53,7 +53,7 @@ io::Task<void> ClusterPushPull::add_loose_blob(Client& client, oci::RepositoryNa
     Request<bool> mount = [credentials, repository, digest](registry::Registry& registry) {
       return registry.mount_blob(credentials, repository, digest, std::nullopt);
     };
-    answer = co_await cluster_.call<Result<bool>>(member, std::move(mount));
+    answer = co_await members_.call<Result<bool>>(member, std::move(mount));
     if (answer && *answer && !**answer) co_return;  // No repository has the blob.
   } else {
     const auto kept = std::make_shared<std::string>(std::move(content));
@@ -61,7 +61,7 @@ io::Task<void> ClusterPushPull::add_loose_blob(Client& client, oci::RepositoryNa
     Request<void> push = [credentials, repository, digest, bytes, kept](registry::Registry& registry) {
       return registry.push_blob(credentials, repository, digest, *bytes);
     };
-    const auto pushed = co_await cluster_.call<Result<void>>(member, std::move(push));
+    const auto pushed = co_await members_.call<Result<void>>(member, std::move(push));
     if (pushed && *pushed) answer = Result<bool>(true);
     if (pushed && !*pushed) answer = Result<bool>(pushed->error());
   }
@@ -70,13 +70,13 @@ io::Task<void> ClusterPushPull::add_loose_blob(Client& client, oci::RepositoryNa
                    began, succeeded(answer));
 }
 
-io::Task<void> ClusterPushPull::delete_blob(Client& client, oci::RepositoryName repository, oci::Digest digest) {
+io::Task<void> ClusterClients::delete_blob(Client& client, oci::RepositoryName repository, oci::Digest digest) {
   const std::size_t member = draw_member(client);
   const auto began = world_.now();
   Request<void> remove = [credentials = access(client), repository, digest](registry::Registry& registry) {
     return registry.delete_blob(credentials, repository, digest);
   };
-  const auto answer = co_await cluster_.call<Result<void>>(member, std::move(remove));
+  const auto answer = co_await members_.call<Result<void>>(member, std::move(remove));
   if (failed_with(answer, ErrorCode::not_found)) co_return;
   if (refused(answer)) {
     violation(client.label(member) + ": the DELETE of an unreferenced blob was rejected: " + describe(answer->error()));
@@ -86,19 +86,19 @@ io::Task<void> ClusterPushPull::delete_blob(Client& client, oci::RepositoryName 
                    began, succeeded(answer));
 }
 
-io::Task<void> ClusterPushPull::head_loose_blob(Client& client, std::size_t member, oci::RepositoryName repository,
-                                                oci::Digest digest) {
+io::Task<void> ClusterClients::head_loose_blob(Client& client, std::size_t member, oci::RepositoryName repository,
+                                               oci::Digest digest) {
   const auto began = world_.now();
   Request<registry::BlobHead> head = [credentials = access(client), repository, digest](registry::Registry& registry) {
     return registry.head_blob(credentials, repository, digest);
   };
-  const auto answer = co_await cluster_.call<Result<registry::BlobHead>>(member, std::move(head));
+  const auto answer = co_await members_.call<Result<registry::BlobHead>>(member, std::move(head));
   if (!succeeded(answer) || (*answer)->stale) co_return;
   record_operation(blob_history(repository, digest), client, member, Operation::Kind::read, std::string(present), began,
                    true);
 }
 
-io::Task<void> ClusterPushPull::head_all_loose_blobs(Client& client, std::size_t member) {
+io::Task<void> ClusterClients::head_all_loose_blobs(Client& client, std::size_t member) {
   for (const auto& repository : loose_blob_repositories()) {
     for (const auto& digest : loose_blob_digests()) co_await head_loose_blob(client, member, repository, digest);
   }

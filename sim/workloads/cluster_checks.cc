@@ -124,46 +124,6 @@ void ClusterPushPull::check_replicas_without(std::size_t member) {
   }
 }
 
-// Pulls every tag and everything that it references through every member.
-io::Task<void> ClusterPushPull::check_images(Client& client) {
-  std::vector<std::string> tags;
-  for (const auto& [name, history] : tags_) tags.push_back(name);
-  for (std::size_t member = 0; member < cluster_.size(); ++member) {
-    for (const auto& name : tags) {
-      const std::size_t colon = name.find(':');
-      const auto repository = *oci::RepositoryName::parse(name.substr(0, colon));
-      const std::size_t before = tags_.at(name).operations().size();
-      const auto shown = co_await read_tag(client, member, repository, name.substr(colon + 1));
-      if (tags_.at(name).operations().size() == before) {
-        violation(client.label(member) + ": the tag " + name + " cannot be read after all faults were healed");
-      }
-      if (!shown) continue;
-      const bool found = co_await read_manifest(client, member, repository, *shown);
-      if (!found)
-        violation("P2 violated: " + client.label(member) + ": the manifest of " + name + " cannot be read by digest");
-      co_await read_blobs(client, member, repository, *shown, true);
-    }
-    for (const auto& repository : repositories_) co_await check_lists(client, member, repository);
-    co_await head_all_loose_blobs(client, member);
-  }
-}
-
-void ClusterPushPull::check_histories() {
-  for (const auto& [name, history] : tags_) {
-    const auto reason = history.check();
-    if (!reason.empty()) violation("P3 violated: the tag " + name + " has no linearizable history: " + reason);
-  }
-  for (const auto& [name, history] : manifests_) {
-    const auto reason = history.check();
-    if (!reason.empty())
-      violation("P3 or P8 violated: the manifest " + name + " has no linearizable history: " + reason);
-  }
-  for (const auto& [name, history] : blobs_) {
-    const auto reason = history.check();
-    if (!reason.empty()) violation("P8 violated: the blob " + name + " has no linearizable history: " + reason);
-  }
-}
-
 void ClusterPushPull::check_health() {
   // Include blobs that no manifest ever referenced, because a scrub reads them too.
   std::set<oci::Digest> all_digests = ever_pushed();

@@ -2,11 +2,11 @@
 // referrer that it could contain, whether present or absent (P3).
 #include <algorithm>
 
-#include "sim/workloads/cluster_push_pull.h"
+#include "sim/workloads/cluster_clients.h"
 
 namespace hansa::sim {
 // Attaches an artifact to an image that was just pulled, as a signing tool does. The subject may be deleted meanwhile.
-io::Task<void> ClusterPushPull::attach(Client& client) {
+io::Task<void> ClusterClients::attach(Client& client) {
   const auto repository = draw_repository(client);
   const auto subject = co_await read_tag(client, draw_member(client), repository, draw_tag(client));
   if (!subject || !images_.contains(*subject)) co_return;
@@ -24,7 +24,7 @@ io::Task<void> ClusterPushPull::attach(Client& client) {
             attachment.digest.text() + ", which was just pushed");
 }
 
-io::Task<void> ClusterPushPull::read_listings(Client& client) {
+io::Task<void> ClusterClients::read_listings(Client& client) {
   const auto repository = draw_repository(client);
   const auto& known = attached_[repository];
   if (known.empty() || client.random.one_in(3)) {
@@ -36,12 +36,12 @@ io::Task<void> ClusterPushPull::read_listings(Client& client) {
   co_await list_referrers(client, draw_member(client), repository, subject);
 }
 
-io::Task<bool> ClusterPushPull::list_tags(Client& client, std::size_t member, oci::RepositoryName repository) {
+io::Task<bool> ClusterClients::list_tags(Client& client, std::size_t member, oci::RepositoryName repository) {
   const auto began = world_.now();
   Request<registry::NameList> list = [credentials = access(client), repository](registry::Registry& registry) {
     return registry.list_tags(credentials, repository, {});
   };
-  const auto answer = co_await cluster_.call<Result<registry::NameList>>(member, std::move(list));
+  const auto answer = co_await members_.call<Result<registry::NameList>>(member, std::move(list));
   const bool unknown = failed_with(answer, ErrorCode::not_found);  // The repository is empty.
   if (!unknown && (!succeeded(answer) || (*answer)->stale)) co_return false;
   const auto names = unknown ? std::vector<std::string>() : (*answer)->names;
@@ -56,15 +56,15 @@ io::Task<bool> ClusterPushPull::list_tags(Client& client, std::size_t member, oc
   co_return true;
 }
 
-io::Task<std::optional<std::set<oci::Digest>>> ClusterPushPull::list_referrers(Client& client, std::size_t member,
-                                                                               oci::RepositoryName repository,
-                                                                               oci::Digest subject) {
+io::Task<std::optional<std::set<oci::Digest>>> ClusterClients::list_referrers(Client& client, std::size_t member,
+                                                                              oci::RepositoryName repository,
+                                                                              oci::Digest subject) {
   const auto began = world_.now();
   Request<registry::ReferrerList> list = [credentials = access(client), repository,
                                           subject](registry::Registry& registry) {
     return registry.list_referrers(credentials, repository, subject, {}, {});
   };
-  const auto answer = co_await cluster_.call<Result<registry::ReferrerList>>(member, std::move(list));
+  const auto answer = co_await members_.call<Result<registry::ReferrerList>>(member, std::move(list));
   if (!succeeded(answer) || (*answer)->stale) co_return std::nullopt;
   const auto& attachments = attached_[repository][subject];
   std::set<oci::Digest> listed;
@@ -82,7 +82,7 @@ io::Task<std::optional<std::set<oci::Digest>>> ClusterPushPull::list_referrers(C
 }
 
 // Checks at the end of a run that a member serves every listing and the blobs of every listed referrer.
-io::Task<void> ClusterPushPull::check_lists(Client& client, std::size_t member, oci::RepositoryName repository) {
+io::Task<void> ClusterClients::check_lists(Client& client, std::size_t member, oci::RepositoryName repository) {
   const bool tags = co_await list_tags(client, member, repository);
   if (!tags) violation(client.label(member) + ": the tags of " + repository.text() + " cannot be listed");
   const auto known = attached_[repository];

@@ -1,26 +1,15 @@
-// OracleRun checks every response of a cluster against ReferenceRegistry. One client sends all kinds of distribution
-// requests (conditional pushes, pushes with several tags, paginated and filtered listings, deletes and mounts) to
-// random members while members crash, the network is partitioned and etcd misbehaves. A response must not depend on
-// which member serves it or on the faults that the member has seen.
+// OracleRun runs an OracleClient on a cluster with its own disks while members crash, the network is partitioned and
+// etcd misbehaves.
 //
 // In half of the runs, etcd is restored from an old or a very recent backup. The reference is rolled back with it, and
 // all later responses must reflect the restored state. Independently, half of the runs start clones, which are second
 // processes with a member's identity. A clone must not affect any response.
-//
-// A request with an unknown outcome is retried until it gets a definite response, which may then be the response to a
-// repeated request. The cluster's grace period must be longer than the run, so that nothing is garbage-collected.
 #pragma once
 
-#include <functional>
-#include <optional>
 #include <set>
-#include <string>
-#include <type_traits>
-#include <vector>
 
-#include "sim/checkers/reference_registry.h"
 #include "sim/sim_cluster.h"
-#include "sim/workloads/answer.h"
+#include "sim/workloads/oracle_client.h"
 
 namespace hansa::sim {
 
@@ -33,7 +22,7 @@ struct OracleOptions {
   bool clones = true;    // Clones of members.
 };
 
-class OracleRun {
+class OracleRun final : public OracleClient {
  public:
   // REQUIRES: `cluster` is not started.
   OracleRun(World& world, SimCluster& cluster, OracleOptions options = {});
@@ -41,52 +30,11 @@ class OracleRun {
   // Starts the cluster, runs the requests, heals all faults and then compares all content through every member.
   void run_all();
 
-  const std::vector<std::string>& violations() const { return violations_; }
-  std::uint64_t acknowledged() const { return acknowledged_; }  // Requests with a correct response.
-  std::uint64_t crashes() const { return crashes_; }
-
  private:
-  template <class T>
-  using Request = std::function<io::Task<Result<T>>(registry::Registry&)>;
-  template <class T>
-  using Formatter = std::function<std::string(const std::conditional_t<std::is_void_v<T>, bool, T>&)>;
-
-  // Returns true if a member may give this response regardless of the reference. Such a request has no effect.
-  using MayAnswer = std::function<bool(std::size_t member, const std::string& response)>;
-  // Retries the request until it gets a definite response, and compares that with the reference. `format` converts a
-  // successful result to text. `reference` applies the request to the reference registry and returns the expected text.
-  template <class T>
-  io::Task<void> compare(std::string request, Request<T> action, Formatter<T> format,
-                         std::function<std::string()> reference, MayAnswer may_answer = {});
-  io::Task<void> work();
-  io::Task<void> any_request();
-  io::Task<void> compare_all();
-
-  io::Task<void> push_blob(oci::RepositoryName repository, std::string content);
-  io::Task<void> push_image();
-  io::Task<void> head_blob(oci::RepositoryName repository, oci::Digest digest);
-  io::Task<void> get_blob(oci::RepositoryName repository, oci::Digest digest);
-  io::Task<void> delete_blob();
-  io::Task<void> mount();
-  io::Task<void> put();
-  ReferenceRegistry::Put draw_put(const oci::RepositoryName& repository);
-  io::Task<void> put_manifest(oci::RepositoryName repository, ReferenceRegistry::Put push, bool by_digest);
-  io::Task<void> get(oci::RepositoryName repository, oci::Reference reference);
-  io::Task<void> remove();
-  io::Task<void> list_tags(oci::RepositoryName repository, registry::Page page);
-  io::Task<void> list_repositories(registry::Page page);
-  io::Task<void> list_referrers(oci::RepositoryName repository, oci::Digest subject, std::vector<std::string> types,
-                                registry::Page page);
-
-  const Image& draw_known() { return drawn_from(images_, random_); }
-  const oci::RepositoryName& draw_repository() { return drawn_from(repositories_, random_); }
-  oci::Reference draw_reference();
-  const std::pair<const oci::Digest, std::string>& draw_blob();
-  registry::Page draw_page(std::string after);
-  std::size_t draw_member() { return fixed_member_ ? *fixed_member_ : random_.below(cluster_.size()); }
+  void before_operation(std::size_t number) override;
+  bool may_decline_mount(std::size_t member, const oci::Digest& digest) override;
   void inject_faults();
   void heal_all();
-  void violation(const std::string& what);
 
   // oracle_disasters.cc
   void back_up();
@@ -97,16 +45,9 @@ class OracleRun {
   void check_clone(std::size_t member);
   void check_members();
 
-  World& world_;
   SimCluster& cluster_;
   const OracleOptions options_;
-  SimExecutor executor_;
-  SimRandom random_;
   SimRandom faults_;
-  std::vector<Image> images_;  // all that this run pushes
-  std::vector<oci::RepositoryName> repositories_;
-  ReferenceRegistry reference_;
-  std::optional<std::size_t> fixed_member_;  // If set, all requests go to this member.
   SimRandom disasters_;
   const bool restored_;
   const bool cloned_;
@@ -115,9 +56,6 @@ class OracleRun {
   EtcdBackup backup_;
   ReferenceRegistry backed_up_;            // The reference at the time of the backup.
   std::set<std::size_t> saw_lost_writes_;  // Members that saw writes lost by the restore and have not restarted since.
-  std::vector<std::string> violations_;
-  std::uint64_t acknowledged_ = 0;
-  std::uint64_t crashes_ = 0;
 };
 
 }  // namespace hansa::sim

@@ -1,0 +1,159 @@
+#include "sim/sim_members.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "sim/ports/disk_tree.h"
+
+namespace hansa::sim {
+namespace {
+
+constexpr io::Duration start_retry_delay = std::chrono::seconds(1);
+
+}  // namespace
+
+SimMembers::Machine::Machine(World& world, const std::string& machine, bool verbose)
+    : name(machine),
+      executor(world, name),
+      clock(world, name),
+      disk(world, name),
+      random(world.random(name + "/random")),
+      log(world, verbose, name) {}
+
+io::Task<void> SimMembers::start_node(Machine* machine, std::shared_ptr<Process> process) {
+  while (true) {
+    node::Ports ports{.disk = machine->disk,
+                      .clock = machine->clock,
+                      .random = machine->random,
+                      .executor = machine->executor,
+                      .log = machine->log,
+                      .peers = &process->peer};
+    node::Options options;
+    configure(*machine, ports, options);
+    options.root = data_root;
+    options.own_metadata_thread = false;
+    auto started = co_await node::Node::start(ports, std::move(options));
+    if (started) {
+      process->node = std::move(*started);
+      process->start_error.clear();
+      machine->log.info("ready");
+      co_return;
+    }
+    process->start_error = describe(started.error());
+    machine->log.warn("failed to start the node", {{"error", process->start_error}});
+    if (!repeats_start()) co_return;
+    auto slept = co_await io::sleep_for(start_retry_delay);
+    if (!slept) co_return;
+  }
+}
+
+void SimMembers::start(std::size_t i) {
+  start(machines_[i]);
+}
+
+void SimMembers::start(Machine& machine) {
+  HANSA_ASSERT(machine.process == nullptr, "the member is already running");
+  ++machine.incarnations;
+  before_start(machine);
+  machine.process = std::make_shared<Process>(network_, machine.id, machine.executor);
+  machine.process->starting.spawn("start", start_node(&machine, machine.process));
+}
+
+void SimMembers::start_all() {
+  for (std::size_t i = 0; i < size(); ++i) {
+    if (!running(i)) start(i);
+  }
+}
+
+// Client and peer requests use the node, so they must end before it stops.
+void SimMembers::end(Machine& machine) {
+  auto& process = *machine.process;
+  process.ended = true;
+  network_.isolate(machine.id);
+  run(world_, machine.executor, process.requests.close());
+  run(world_, machine.executor, process.peer.close());
+  run(world_, machine.executor, process.starting.close());
+  if (process.node) run(world_, machine.executor, process.node->stop());
+  process.node.reset();
+  machine.process.reset();
+  network_.readmit(machine.id);
+}
+
+void SimMembers::stop(std::size_t i) {
+  machines_[i].log.info("stopping the node");
+  end(machines_[i]);
+}
+
+void SimMembers::kill(std::size_t i, Loss loss) {
+  kill(machines_[i], loss);
+}
+
+void SimMembers::kill(Machine& machine, Loss loss) {
+  machine.log.info(loss == Loss::unsynced ? "power cut" : "kill -9");
+  // From here on the process can reach neither the shared services nor its disk, so its remaining tasks have no effect.
+  machine.disk.stop(loss);
+  disconnect(machine);
+  end(machine);
+  machine.disk.start();
+}
+
+void SimMembers::shut_down() {
+  for (std::size_t i = 0; i < size(); ++i) {
+    if (running(i)) stop(i);
+  }
+  machines_.clear();
+}
+
+void SimMembers::roll_back_disk(Machine& machine, std::unique_ptr<SimTree> image) {
+  HANSA_ASSERT(machine.process == nullptr, "the member must be stopped before its disk is replaced");
+  machine.disk.stop(Loss::nothing);
+  machine.disk.roll_back(std::move(image));
+  machine.disk.start();
+}
+
+node::Node* SimMembers::node(std::size_t i) const {
+  const auto& process = machines_[i].process;
+  return process ? process->node.get() : nullptr;
+}
+
+std::string SimMembers::start_error(std::size_t i) const {
+  const auto& process = machines_[i].process;
+  return process ? process->start_error : std::string();
+}
+
+std::size_t SimMembers::started() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(machines_, [](const Machine& machine) { return machine.process != nullptr; }));
+}
+
+bool SimMembers::all_ready() const {
+  return std::ranges::all_of(machines_,
+                             [](const Machine& machine) { return !machine.process || machine.process->node; });
+}
+
+bool SimMembers::wait_until_ready(io::Duration limit) {
+  return world_.run_until([this] { return all_ready(); }, limit);
+}
+
+bool SimMembers::wait_until_joined(io::Duration limit) {
+  // The check costs more than an event, so poll instead of using run_until().
+  constexpr io::Duration poll_interval = std::chrono::milliseconds(50);
+  const io::Duration end = world_.now() + limit;
+  while (world_.now() < end) {
+    if (all_ready() &&
+        std::ranges::all_of(machines_, [this](const Machine& one) { return !one.process || sees_all(one); }))
+      return true;
+    world_.run_for(poll_interval);
+  }
+  return false;
+}
+
+void SimMembers::log_status() {
+  for (std::size_t i = 0; i < size(); ++i) {
+    if (!ready(i)) continue;
+    const auto status = run(world_, executor(i), node(i)->cluster_status());
+    log(i).info("status", {{"json", status ? *status : describe(status.error())}});
+  }
+}
+
+}  // namespace hansa::sim
