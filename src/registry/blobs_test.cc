@@ -4,7 +4,7 @@
 namespace hansa::node::testing {
 namespace {
 
-class BlobsTest : public ::testing::Test {
+class BlobRequestsTest : public PlaneTest {
  protected:
   Result<registry::BlobHead> head(auth::Access who, std::string_view where, const oci::Digest& wanted) {
     return fixture.run(fixture.registry().head_blob(std::move(who), name(where), wanted));
@@ -19,10 +19,12 @@ class BlobsTest : public ::testing::Test {
   Result<void> erase(auth::Access who, std::string_view where, const oci::Digest& wanted) {
     return fixture.run(fixture.registry().delete_blob(std::move(who), name(where), wanted));
   }
-  Fixture fixture;
 };
+INSTANTIATE_TEST_SUITE_P(, BlobRequestsTest, ::testing::Values("disk", "bucket"), PlaneTest::plane_name);
+class BlobsTest : public BlobRequestsTest {};  // For tests that remove files.
+INSTANTIATE_TEST_SUITE_P(, BlobsTest, ::testing::Values("disk"), PlaneTest::plane_name);
 
-TEST_F(BlobsTest, BlobBelongsToItsRepositoryOnly) {
+TEST_P(BlobRequestsTest, BlobBelongsToItsRepositoryOnly) {
   fixture.push_blob("team/app", "text");
   fixture.push_blob("team/other", "else");
   EXPECT_EQ(head(fixture.bob(), "team/app", digest("text"))->size, 4U);
@@ -31,7 +33,7 @@ TEST_F(BlobsTest, BlobBelongsToItsRepositoryOnly) {
   EXPECT_TRUE(fails_with(get(fixture.bob(), "no/such", digest("text")), ErrorCode::not_found, Subject::repository));
 }
 
-TEST_F(BlobsTest, MediaTypeComesFromReferencingManifest) {
+TEST_P(BlobRequestsTest, MediaTypeComesFromReferencingManifest) {
   const std::string body = fixture.push_image("team/app", "v1", {"layer"});
   fixture.push_blob("team/app", "loose");
   EXPECT_EQ(head(fixture.bob(), "team/app", digest("layer"))->media_type, layer_type);
@@ -43,7 +45,7 @@ TEST_F(BlobsTest, MediaTypeComesFromReferencingManifest) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest(body)), body);
 }
 
-TEST_F(BlobsTest, PermissionsAreCheckedFirst) {
+TEST_P(BlobRequestsTest, PermissionsAreCheckedFirst) {
   fixture.push_blob("team/app", "text");
   fixture.rights->hidden.insert(name("team/app"));
   EXPECT_TRUE(fails_with(get(fixture.bob(), "team/app", digest("text")), ErrorCode::denied));
@@ -53,7 +55,7 @@ TEST_F(BlobsTest, PermissionsAreCheckedFirst) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("text")), "text");
 }
 
-TEST_F(BlobsTest, MountLinksBlobToAnotherRepository) {
+TEST_P(BlobRequestsTest, MountLinksBlobToAnotherRepository) {
   fixture.push_blob("team/app", "text");
   EXPECT_EQ(mount(fixture.alice(), "team/copy", digest("text"), name("team/app")), true);
   EXPECT_EQ(fixture.pull_blob("team/copy", digest("text")), "text");
@@ -62,7 +64,7 @@ TEST_F(BlobsTest, MountLinksBlobToAnotherRepository) {
   EXPECT_EQ(fixture.pull_blob("team/copy", digest("text")), "text");
 }
 
-TEST_F(BlobsTest, MountFindsASourceThatTheCallerMayRead) {
+TEST_P(BlobRequestsTest, MountFindsASourceThatTheCallerMayRead) {
   fixture.push_blob("team/secret", "text");
   fixture.rights->hidden.insert(name("team/secret"));
   fixture.rights->creators.insert("dave");
@@ -74,7 +76,7 @@ TEST_F(BlobsTest, MountFindsASourceThatTheCallerMayRead) {
   EXPECT_EQ(fixture.pull_blob("dave/app", digest("text")), "text");
 }
 
-TEST_F(BlobsTest, MountOfMissingBlobReturnsFalse) {
+TEST_P(BlobRequestsTest, MountOfMissingBlobReturnsFalse) {
   fixture.push_blob("team/app", "text");
   EXPECT_EQ(mount(fixture.alice(), "team/copy", digest("other")), false);
   EXPECT_EQ(mount(fixture.alice(), "team/copy", digest("text"), name("team/empty")), false);
@@ -82,7 +84,7 @@ TEST_F(BlobsTest, MountOfMissingBlobReturnsFalse) {
   EXPECT_EQ(mount(fixture.alice(), "team/copy", digest("text"), name("team/app")), false);
 }
 
-TEST_F(BlobsTest, DeleteIsFinalUntilTheNextPush) {
+TEST_P(BlobRequestsTest, DeleteIsFinalUntilTheNextPush) {
   fixture.push_blob("team/app", "text");
   for (int i = 0; i < 2; ++i) EXPECT_EQ(fixture.pull_blob("team/app", digest("text")), "text");
   ASSERT_TRUE(erase(fixture.alice(), "team/app", digest("text")));
@@ -94,7 +96,7 @@ TEST_F(BlobsTest, DeleteIsFinalUntilTheNextPush) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("text")), "text");
 }
 
-TEST_F(BlobsTest, ReferencedBlobCannotBeDeleted) {
+TEST_P(BlobRequestsTest, ReferencedBlobCannotBeDeleted) {
   const std::string body = fixture.push_image("team/app", "v1", {"layer"});
   EXPECT_TRUE(fails_with(erase(fixture.alice(), "team/app", digest("layer")), ErrorCode::referenced, Subject::blob));
   EXPECT_TRUE(fails_with(erase(fixture.alice(), "team/app", digest(body)), ErrorCode::referenced, Subject::blob));
@@ -103,7 +105,7 @@ TEST_F(BlobsTest, ReferencedBlobCannotBeDeleted) {
 }
 
 // Clients try HEAD or a mount before they upload. A success would leave the image broken permanently.
-TEST_F(BlobsTest, LostBlobIsNotFoundForPushersOnly) {
+TEST_P(BlobsTest, LostBlobIsNotFoundForPushersOnly) {
   fixture.push_image("team/app", "v1", {"layer"});
   fixture.stop();
   const std::string hex = digest("layer").hex();
@@ -126,7 +128,7 @@ void lose_file(Fixture& fixture, const std::string& content) {
   fixture.start();
 }
 
-TEST_F(BlobsTest, MissingFileIsUnavailableUntilPushedAgain) {
+TEST_P(BlobsTest, MissingFileIsUnavailableUntilPushedAgain) {
   fixture.push_image("team/app", "v1", {"layer"});
   lose_file(fixture, "layer");
   EXPECT_TRUE(fails_with(get(fixture.alice(), "team/app", digest("layer")), ErrorCode::unavailable, Subject::blob));
@@ -136,7 +138,7 @@ TEST_F(BlobsTest, MissingFileIsUnavailableUntilPushedAgain) {
 
 // The push that should have restored the blob lost its session, as after a failed fsync, and the client repeats the
 // PUT.
-TEST_F(BlobsTest, RepeatedPutFailsIfLinkedBlobHasNoData) {
+TEST_P(BlobsTest, RepeatedPutFailsIfLinkedBlobHasNoData) {
   const auto repository = name("team/app");
   fixture.push_image("team/app", "v1", {"layer"});
   lose_file(fixture, "layer");

@@ -6,7 +6,7 @@ namespace {
 
 using Names = std::vector<std::string>;
 
-class ListsTest : public ::testing::Test {
+class ListsTest : public PlaneTest {
  protected:
   Result<registry::NameList> tags(std::string_view where, registry::Page page = {}) {
     return fixture.run(fixture.registry().list_tags(fixture.bob(), name(where), std::move(page)));
@@ -41,10 +41,12 @@ class ListsTest : public ::testing::Test {
     }
     return counts;
   }
-  Fixture fixture;
 };
+INSTANTIATE_TEST_SUITE_P(, ListsTest, ::testing::Values("disk", "bucket"), PlaneTest::plane_name);
+class ListsTestOnDisk : public ListsTest {};
+INSTANTIATE_TEST_SUITE_P(, ListsTestOnDisk, ::testing::Values("disk"), PlaneTest::plane_name);
 
-TEST_F(ListsTest, TagsArePaginatedInByteOrder) {
+TEST_P(ListsTest, TagsArePaginatedInByteOrder) {
   for (const auto* tag : {"b", "a", "B", "a1", "_x"}) fixture.push_image("team/app", tag, {"layer"});
   EXPECT_EQ(tags("team/app")->names, (Names{"B", "_x", "a", "a1", "b"}));
   const auto first = tags("team/app", {.limit = 2, .after = ""});
@@ -57,13 +59,13 @@ TEST_F(ListsTest, TagsArePaginatedInByteOrder) {
   EXPECT_TRUE(tags("team/app", {.limit = 0, .after = ""})->names.empty());
 }
 
-TEST_F(ListsTest, TagsOfUntaggedAndUnknownRepositories) {
+TEST_P(ListsTest, TagsOfUntaggedAndUnknownRepositories) {
   fixture.push_image("team/app", "", {"layer"});
   EXPECT_TRUE(tags("team/app")->names.empty());
   EXPECT_TRUE(fails_with(tags("no/such"), ErrorCode::not_found, Subject::repository));
 }
 
-TEST_F(ListsTest, DeletedTagsAreNotListed) {
+TEST_P(ListsTest, DeletedTagsAreNotListed) {
   const std::string body = fixture.push_image("team/app", "v1", {"layer"});
   fixture.push_image("team/app", "v2", {"layer"});
   fixture.push_image("team/app", "v3", {"other"});
@@ -71,7 +73,7 @@ TEST_F(ListsTest, DeletedTagsAreNotListed) {
   EXPECT_EQ(tags("team/app")->names, (Names{"v3"}));
 }
 
-TEST_F(ListsTest, CachedPageReflectsChangesImmediately) {
+TEST_P(ListsTest, CachedPageReflectsChangesImmediately) {
   const registry::Page page{.limit = 3, .after = "a"};
   for (const auto* tag : {"a", "b", "c"}) fixture.push_image("team/app", tag, {"layer"});
   for (int i = 0; i < 2; ++i) EXPECT_EQ(tags("team/app", page)->names, (Names{"b", "c"}));
@@ -85,7 +87,7 @@ TEST_F(ListsTest, CachedPageReflectsChangesImmediately) {
       << "a cached page still requires the read permission";
 }
 
-TEST_F(ListsTest, RepositoriesShowWhatTheCallerMayRead) {
+TEST_P(ListsTest, RepositoriesShowWhatTheCallerMayRead) {
   for (const auto* where : {"b/one", "a/two", "a/three", "hidden/x"}) fixture.push_image(where, "v1", {"layer"});
   fixture.rights->hidden.insert(name("hidden/x"));
   EXPECT_EQ(repositories(fixture.bob())->names, (Names{"a/three", "a/two", "b/one"}));
@@ -111,7 +113,7 @@ catalog::Planner many_repositories(int first, int count) {
   };
 }
 
-TEST_F(ListsTest, LongRepositoryScanYieldsToOtherTasks) {
+TEST_P(ListsTestOnDisk, LongRepositoryScanYieldsToOtherTasks) {
   for (int first = 1000; first < 6000; first += 100) {
     ASSERT_TRUE(fixture.run(fixture.node->catalog().submit(many_repositories(first, 100))));
   }
@@ -141,7 +143,7 @@ TEST_F(ListsTest, LongRepositoryScanYieldsToOtherTasks) {
   EXPECT_FALSE(last->more);
 }
 
-TEST_F(ListsTest, EmptiedRepositoryIsNotListed) {
+TEST_P(ListsTest, EmptiedRepositoryIsNotListed) {
   const std::string body = fixture.push_image("team/app", "v1", {});
   ASSERT_TRUE(fixture.remove("team/app", digest(body).text()));
   ASSERT_TRUE(fixture.run(fixture.registry().delete_blob(fixture.alice(), name("team/app"), digest("{}"))));
@@ -149,7 +151,7 @@ TEST_F(ListsTest, EmptiedRepositoryIsNotListed) {
   EXPECT_TRUE(fails_with(tags("team/app"), ErrorCode::not_found, Subject::repository));
 }
 
-TEST_F(ListsTest, ListsAndFiltersReferrers) {
+TEST_P(ListsTest, ListsAndFiltersReferrers) {
   const std::string subject = fixture.push_image("team/app", "v1", {"layer"});
   const auto signature = attach(subject, "application/vnd.test.signature", "signed");
   const auto sbom = attach(subject, "application/vnd.test.sbom", "parts");
@@ -171,7 +173,7 @@ TEST_F(ListsTest, ListsAndFiltersReferrers) {
   EXPECT_EQ(referrers(digest(subject))->referrers.size(), 1U);
 }
 
-TEST_F(ListsTest, UnknownSubjectHasNoReferrers) {
+TEST_P(ListsTest, UnknownSubjectHasNoReferrers) {
   EXPECT_TRUE(referrers(digest("never pushed"))->referrers.empty());
   // A referrer may be pushed before its subject.
   attach("later", "application/vnd.test.sbom", "early");
@@ -180,13 +182,13 @@ TEST_F(ListsTest, UnknownSubjectHasNoReferrers) {
 }
 
 // Without this limit, a page of 1000 referrers could take gigabytes.
-TEST_F(ListsTest, ReferrerPageIsLimitedByAnnotationSize) {
+TEST_P(ListsTest, ReferrerPageIsLimitedByAnnotationSize) {
   for (int i = 0; i < 6; ++i) attach("subject", "application/vnd.test.sbom", std::to_string(i) + std::string(MiB, 'n'));
   EXPECT_EQ(referrers_by_page(digest("subject")), (std::vector<std::size_t>{4, 2}));
 }
 
 // These manifests have too many references for their records, so their bodies must be read to obtain the annotations.
-TEST_F(ListsTest, ReferrerPageIsLimitedByBodiesRead) {
+TEST_P(ListsTest, ReferrerPageIsLimitedByBodiesRead) {
   std::string layers;
   for (int i = 0; i < 400; ++i) {
     const std::string far_away = "layer " + std::to_string(i);
@@ -204,7 +206,7 @@ TEST_F(ListsTest, ReferrerPageIsLimitedByBodiesRead) {
 }
 
 // Annotations that do not fit in the record are read from the body (H15).
-TEST_F(ListsTest, LargeAnnotationsAreReturnedInFull) {
+TEST_P(ListsTest, LargeAnnotationsAreReturnedInFull) {
   const std::string note(40 * KiB, 'n');
   attach("subject", "application/vnd.test.sbom", note);
   const auto list = referrers(digest("subject"));

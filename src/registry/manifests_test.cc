@@ -4,7 +4,7 @@
 namespace hansa::node::testing {
 namespace {
 
-class ManifestsTest : public ::testing::Test {
+class ManifestsTest : public PlaneTest {
  protected:
   Result<registry::ManifestPushed> put_as(auth::Access who, registry::ManifestPush push,
                                           std::string_view where = "team/app") {
@@ -19,10 +19,10 @@ class ManifestsTest : public ::testing::Test {
     for (const auto& layer : layers) fixture.push_blob("team/app", layer);
     return image("{}", layers);
   }
-  Fixture fixture;
 };
+INSTANTIATE_TEST_SUITE_P(, ManifestsTest, ::testing::Values("disk", "bucket"), PlaneTest::plane_name);
 
-TEST_F(ManifestsTest, PushedManifestIsPulledByTagAndByDigest) {
+TEST_P(ManifestsTest, PushedManifestIsPulledByTagAndByDigest) {
   const std::string body = fixture.push_image("team/app", "v1", {"layer"});
   EXPECT_EQ(fixture.pull("team/app", "v1"), body);
   EXPECT_EQ(fixture.pull("team/app", digest(body).text()), body);
@@ -36,7 +36,7 @@ TEST_F(ManifestsTest, PushedManifestIsPulledByTagAndByDigest) {
   EXPECT_EQ(fixture.pull("team/app", "v1"), body);
 }
 
-TEST_F(ManifestsTest, NotFoundDistinguishesManifestFromRepository) {
+TEST_P(ManifestsTest, NotFoundDistinguishesManifestFromRepository) {
   fixture.push_image("team/app", "v1", {"layer"});
   EXPECT_TRUE(fails_with(head("v2"), ErrorCode::not_found, Subject::manifest));
   EXPECT_TRUE(fails_with(head(digest("no such").text()), ErrorCode::not_found, Subject::manifest));
@@ -44,21 +44,21 @@ TEST_F(ManifestsTest, NotFoundDistinguishesManifestFromRepository) {
   EXPECT_TRUE(fails_with(nowhere, ErrorCode::not_found, Subject::repository));
 }
 
-TEST_F(ManifestsTest, TagMovesWithTheNextPush) {
+TEST_P(ManifestsTest, TagMovesWithTheNextPush) {
   const std::string first = fixture.push_image("team/app", "v1", {"one"});
   const std::string second = fixture.push_image("team/app", "v1", {"two"});
   EXPECT_EQ(fixture.pull("team/app", "v1"), second);
   EXPECT_EQ(fixture.pull("team/app", digest(first).text()), first);
 }
 
-TEST_F(ManifestsTest, DigestMismatchIsRejected) {
+TEST_P(ManifestsTest, DigestMismatchIsRejected) {
   const std::string body = prepared({"layer"});
   EXPECT_TRUE(fails_with(fixture.put("team/app", digest("other").text(), body), ErrorCode::invalid, Subject::digest));
   EXPECT_TRUE(fixture.put("team/app", digest(body).text(), body));
   EXPECT_TRUE(fixture.put("team/app", oci::Digest::compute(oci::Algorithm::sha512, as_bytes(body)).text(), body));
 }
 
-TEST_F(ManifestsTest, MissingReferenceIsRejected) {
+TEST_P(ManifestsTest, MissingReferenceIsRejected) {
   prepared({"here"});
   fixture.push_blob("team/other", "elsewhere");
   const auto refused = fixture.put("team/app", "v1", image("{}", {"here", "elsewhere"}));
@@ -67,7 +67,7 @@ TEST_F(ManifestsTest, MissingReferenceIsRejected) {
   EXPECT_EQ(fixture.pull("team/app", "v1"), "not_found");
 }
 
-TEST_F(ManifestsTest, ChildOfAnIndexMayArriveLater) {
+TEST_P(ManifestsTest, ChildOfAnIndexMayArriveLater) {
   const std::string child = prepared({"here"});
   ASSERT_TRUE(fixture.put("team/app", "v1", index({child})));
   // A blob with the same bytes does not count as the child manifest.
@@ -77,7 +77,7 @@ TEST_F(ManifestsTest, ChildOfAnIndexMayArriveLater) {
   EXPECT_EQ(fixture.pull("team/app", digest(child).text()), child);
 }
 
-TEST_F(ManifestsTest, ForeignLayersNeedNotExist) {
+TEST_P(ManifestsTest, ForeignLayersNeedNotExist) {
   prepared({});
   const std::string body = R"({"schemaVersion":2,"mediaType":")" + std::string(oci::media_type::image_manifest) +
                            R"(","config":)" + descriptor(oci::media_type::image_config, "{}") + R"(,"layers":[)" +
@@ -85,7 +85,7 @@ TEST_F(ManifestsTest, ForeignLayersNeedNotExist) {
   EXPECT_TRUE(fixture.put("team/app", "v1", body));
 }
 
-TEST_F(ManifestsTest, InvalidManifestIsRejected) {
+TEST_P(ManifestsTest, InvalidManifestIsRejected) {
   EXPECT_TRUE(fails_with(fixture.put("team/app", "v1", "{"), ErrorCode::invalid, Subject::manifest));
   const auto type = fixture.put("team/app", fixture.manifest("v1", prepared({}), "text/plain"));
   EXPECT_TRUE(fails_with(type, ErrorCode::unsupported, Subject::media_type));
@@ -93,7 +93,7 @@ TEST_F(ManifestsTest, InvalidManifestIsRejected) {
   EXPECT_TRUE(fails_with(other, ErrorCode::invalid, Subject::manifest));
 }
 
-TEST_F(ManifestsTest, PushReturnsSubject) {
+TEST_P(ManifestsTest, PushReturnsSubject) {
   const std::string base = fixture.push_image("team/app", "v1", {"layer"});
   const std::string body = image("{}", {}, R"(,"subject":)" + descriptor(oci::media_type::image_manifest, base));
   const auto pushed = fixture.put("team/app", digest(body).text(), body);
@@ -102,7 +102,7 @@ TEST_F(ManifestsTest, PushReturnsSubject) {
   EXPECT_TRUE(pushed->tags.empty());
 }
 
-TEST_F(ManifestsTest, OnePushMaySetManyTagsAtOnce) {
+TEST_P(ManifestsTest, OnePushMaySetManyTagsAtOnce) {
   auto push = fixture.manifest(digest(prepared({"layer"})).text(), image("{}", {"layer"}));
   for (std::size_t i = 0; i < registry::max_tags_per_push; ++i) {
     push.tags.push_back(oci::Tag::parse("t" + std::to_string(i)).value());
@@ -118,7 +118,7 @@ TEST_F(ManifestsTest, OnePushMaySetManyTagsAtOnce) {
 
 // ---- Preconditions ----
 
-TEST_F(ManifestsTest, IfMatchRequiresCurrentDigest) {
+TEST_P(ManifestsTest, IfMatchRequiresCurrentDigest) {
   const std::string first = fixture.push_image("team/app", "v1", {"one"});
   const std::string second = prepared({"two"});
   auto push = fixture.manifest("v1", second);
@@ -132,7 +132,7 @@ TEST_F(ManifestsTest, IfMatchRequiresCurrentDigest) {
   EXPECT_TRUE(fails_with(fixture.put("team/app", push), ErrorCode::precondition));
 }
 
-TEST_F(ManifestsTest, IfNoneMatchRequiresNewTag) {
+TEST_P(ManifestsTest, IfNoneMatchRequiresNewTag) {
   auto push = fixture.manifest("v1", prepared({"one"}));
   push.if_none_match = true;
   EXPECT_TRUE(fixture.put("team/app", push));
@@ -143,7 +143,7 @@ TEST_F(ManifestsTest, IfNoneMatchRequiresNewTag) {
 
 // ---- Permissions ----
 
-TEST_F(ManifestsTest, NewTagNeedsCreateAndMovedTagNeedsUpdate) {
+TEST_P(ManifestsTest, NewTagNeedsCreateAndMovedTagNeedsUpdate) {
   const std::string first = fixture.push_image("team/app", "v1", {"one"});
   const std::string second = prepared({"two"});
   fixture.rights->creators.insert("dave");
@@ -155,7 +155,7 @@ TEST_F(ManifestsTest, NewTagNeedsCreateAndMovedTagNeedsUpdate) {
   EXPECT_EQ(fixture.pull("team/app", "new"), first);
 }
 
-TEST_F(ManifestsTest, ReadersNeitherPushNorDelete) {
+TEST_P(ManifestsTest, ReadersNeitherPushNorDelete) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   EXPECT_TRUE(fails_with(put_as(fixture.bob(), fixture.manifest("v1", body)), ErrorCode::denied));
   EXPECT_TRUE(fails_with(put_as(fixture.anonymous(), fixture.manifest("v1", body)), ErrorCode::unauthenticated));
@@ -168,7 +168,7 @@ TEST_F(ManifestsTest, ReadersNeitherPushNorDelete) {
 
 // ---- Deletion ----
 
-TEST_F(ManifestsTest, DeleteOfATagLeavesTheManifest) {
+TEST_P(ManifestsTest, DeleteOfATagLeavesTheManifest) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   ASSERT_TRUE(fixture.remove("team/app", "v1"));
   EXPECT_EQ(fixture.pull("team/app", "v1"), "not_found");
@@ -176,7 +176,7 @@ TEST_F(ManifestsTest, DeleteOfATagLeavesTheManifest) {
   EXPECT_TRUE(fails_with(fixture.remove("team/app", "v1"), ErrorCode::not_found, Subject::manifest));
 }
 
-TEST_F(ManifestsTest, DeleteByDigestRemovesAllTagsPermanently) {
+TEST_P(ManifestsTest, DeleteByDigestRemovesAllTagsPermanently) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   fixture.push_image("team/app", "v2", {"one"});
   const std::string other = fixture.push_image("team/app", "v3", {"two"});
@@ -194,7 +194,7 @@ TEST_F(ManifestsTest, DeleteByDigestRemovesAllTagsPermanently) {
   EXPECT_EQ(fixture.pull("team/app", "v1"), "not_found");
 }
 
-TEST_F(ManifestsTest, ChildOfAnIndexIsNotDeleted) {
+TEST_P(ManifestsTest, ChildOfAnIndexIsNotDeleted) {
   const std::string child = fixture.push_image("team/app", "", {"one"});
   const std::string list = index({child});
   ASSERT_TRUE(fixture.put("team/app", "v1", list));
@@ -204,7 +204,7 @@ TEST_F(ManifestsTest, ChildOfAnIndexIsNotDeleted) {
 }
 
 // A client that deletes an image and pushes it again sends no blobs, so the blobs must still exist.
-TEST_F(ManifestsTest, DeletedImageCanBePushedAgainWithoutItsBlobs) {
+TEST_P(ManifestsTest, DeletedImageCanBePushedAgainWithoutItsBlobs) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   fixture.ticks(12);
   ASSERT_TRUE(fixture.remove("team/app", digest(body).text()));
@@ -214,7 +214,7 @@ TEST_F(ManifestsTest, DeletedImageCanBePushedAgainWithoutItsBlobs) {
 }
 
 // An explicitly deleted blob is gone, even if a deleted manifest referenced it (H14).
-TEST_F(ManifestsTest, DeletedBlobIsMissingFromTheNextPush) {
+TEST_P(ManifestsTest, DeletedBlobIsMissingFromTheNextPush) {
   const std::string body = fixture.push_image("team/app", "v1", {"one"});
   ASSERT_TRUE(fixture.remove("team/app", digest(body).text()));
   ASSERT_TRUE(fixture.run(fixture.registry().delete_blob(fixture.alice(), name("team/app"), digest("one"))));

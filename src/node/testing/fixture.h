@@ -20,7 +20,9 @@
 #include <vector>
 
 #include "io/wait.h"
+#include "meta/log/bucket_log.h"
 #include "node/node.h"
+#include "sim/ports/bucket_model.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/random.h"
@@ -84,6 +86,14 @@ inline Options small_options() {
   options.own_metadata_thread = false;
   return options;
 }
+// Returns the options of a stateless node without peers or background work.
+inline Options bucket_options() {
+  Options options = small_options();
+  options.cluster.emplace().cluster = "test";
+  options.bucket.emplace().member = false;
+  options.bucket->stores["default"] = {};
+  return options;
+}
 inline constexpr io::Duration tick = std::chrono::seconds(1);
 
 // Yields its bytes, waits for `pause` of virtual time, and then fails if `breaks` is set or else ends.
@@ -121,7 +131,12 @@ class Fixture {
   }
 
   Result<void> try_start() {
-    const Ports ports{.disk = disk, .clock = clock, .random = random, .executor = executor, .log = log};
+    Ports ports{.disk = disk, .clock = clock, .random = random, .executor = executor, .log = log};
+    if (options_.bucket) {
+      options_.bucket->node = random.hex(8);
+      ports.stores["default"] = &bucket_client_;
+      ports.commit_log = &commit_log_;
+    }
     HANSA_TRY(node, sim::run(world, executor, Node::start(ports, options_)));
     return {};
   }
@@ -238,10 +253,22 @@ class Fixture {
   sim::SimRandom random{world.random("node/random")};
   NullLogger log;
   std::shared_ptr<Rights> rights = std::make_shared<Rights>();
+  sim::BucketModel bucket{executor, 1};  // Used only with bucket_options().
   std::unique_ptr<Node> node;
 
  private:
   Options options_;
+  sim::BucketClient bucket_client_{bucket, "node"};
+  meta::log::BucketLog commit_log_{bucket_client_, "_hansa/test/"};
+};
+
+// The base of tests that run on several blob planes. The parameter is "disk" or "bucket".
+class PlaneTest : public ::testing::TestWithParam<std::string> {
+ public:
+  static std::string plane_name(const ::testing::TestParamInfo<std::string>& info) { return info.param; }
+
+ protected:
+  Fixture fixture{GetParam() == "bucket" ? bucket_options() : small_options()};
 };
 
 // Checks that `result` is an error with the given code and, if specified, subject.

@@ -123,13 +123,14 @@ TEST_F(SharedBucketTest, UploadOfALostNodeIsUnavailableUntilItsLeaseEnds) {
   EXPECT_TRUE(two.finish("app", done, "", digest("text")));  // The client repeats a PUT whose response was lost.
 }
 
-TEST_F(SharedBucketTest, UploadEndsWhenAnotherNodeHasItsOwnersAddress) {
+TEST_F(SharedBucketTest, UploadEndsWithANodeThatAnnouncedItsShutdown) {
   const std::string session = one.begin("app");
+  one.heartbeats->begin_shutdown();
+  fixture.settle();
+  ASSERT_TRUE(two.append("app", session, "text"));
   one.stop();
-  fixture.add("n3", "host1:5000");
   fixture.settle();
   EXPECT_TRUE(fails_with(two.append("app", session, "more"), ErrorCode::not_found, Subject::upload));
-  EXPECT_TRUE(fails_with(fixture["n3"].append("app", session, "more"), ErrorCode::not_found, Subject::upload));
 }
 
 TEST_F(SharedBucketTest, StoppingNodeWaitsForItsUploadsAndThenAbortsThem) {
@@ -195,17 +196,18 @@ TEST_F(SharedBucketTest, OutageFailsPushesAndUncachedPullsOnly) {
 }
 
 TEST_F(SharedBucketTest, SuffixOfAnUncachedBlobIsReadWithoutTheRest) {
-  ASSERT_TRUE(one.push_blob("app", large));
+  const std::string huge = patterned(2 * MiB);
+  ASSERT_TRUE(one.push_blob("app", huge));
   BlobPull pull;
   pull.suffix = 5;
-  const auto got = two.get_blob("app", digest(large), pull);
+  const auto got = two.get_blob("app", digest(huge), pull);
   ASSERT_TRUE(got) << describe(got.error());
   std::string last(5, '\0');
   const Bytes out(reinterpret_cast<std::byte*>(last.data()), last.size());
-  EXPECT_EQ(two.run(got->reader->read(large.size() - 5, out)).value(), 5U);
-  EXPECT_EQ(last, large.substr(large.size() - 5));
+  EXPECT_EQ(two.run(got->reader->read(huge.size() - 5, out)).value(), 5U);
+  EXPECT_EQ(last, huge.substr(huge.size() - 5));
   fixture.settle();
-  EXPECT_LT(two.storage->stats().downloaded_bytes, large.size());
+  EXPECT_LT(two.storage->stats().downloaded_bytes, huge.size());
 }
 
 TEST_F(SharedBucketTest, OnlyLargeDownloadsAreRedirectedToTheBucket) {

@@ -157,16 +157,15 @@ class BucketMember {
 class BucketCluster {
  public:
   explicit BucketCluster(std::size_t count) : network(shared.world) {
-    for (std::size_t i = 1; i <= count; ++i) add("n" + std::to_string(i), "host" + std::to_string(i) + ":5000");
+    for (std::size_t i = 1; i <= count; ++i) add("n" + std::to_string(i));
   }
 
-  // Registers and starts a node with the given peer address.
-  void add(const std::string& id, std::string address) {
+  // Registers and starts a node.
+  void add(const std::string& id) {
     BucketMember& member = *(members_[id] = std::make_unique<BucketMember>(shared, network, buckets, id));
     catalog::NodeRecord record;
     record.disk = "disk-" + id.substr(1);
     record.boot = "boot-" + id;
-    record.addresses.peer = std::move(address);
     member.alive = sim::run(shared.world, shared.executor, shared.store->lease(std::chrono::seconds(2))).value();
     shared.must([&](const catalog::Planning& p) { return plan_node_start(p, id, record, member.alive->id()); });
     member.start();

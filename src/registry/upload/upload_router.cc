@@ -146,17 +146,6 @@ bool is_live_member(const cluster::Membership& members, const io::NodeId& node) 
                              [&node](const cluster::MemberState& member) { return member.id == node && member.alive; });
 }
 
-// Returns true if another node responds at the address of `node`, whose process has therefore ended.
-bool is_replaced(const UploadRouter::Cluster& cluster, const io::NodeId& node) {
-  const auto members = cluster.members.members();
-  const auto old = std::ranges::find(members, node, &cluster::MemberState::id);
-  if (old == members.end() || old->record.addresses.peer.empty() || cluster.heartbeats.fresh(node)) return false;
-  return std::ranges::any_of(members, [&](const cluster::MemberState& other) {
-    return other.id != node && other.record.addresses.peer == old->record.addresses.peer &&
-           (other.id == cluster.members.self() || cluster.heartbeats.fresh(other.id));
-  });
-}
-
 }  // namespace
 
 io::Task<Result<UploadStatus>> UploadRouter::begin(auth::Access who, oci::RepositoryName repository,
@@ -282,7 +271,7 @@ io::Task<Result<UploadStatus>> UploadRouter::route_to_opener(UploadRequest reque
                                                              io::NodeId opened_by) {
   // The view may not yet show a node that has just started.
   if (!is_live_member(cluster_->members, opened_by)) HANSA_CO_CHECK(co_await cluster_->catalog.barrier());
-  if (is_live_member(cluster_->members, opened_by) && !is_replaced(*cluster_, opened_by)) {
+  if (is_live_member(cluster_->members, opened_by)) {
     auto result = co_await forward_request(cluster_->peers, opened_by, request, body);
     if (result.reachable) co_return std::move(result.response);
     // A node that has announced its shutdown and no longer responds will not come back under this id.

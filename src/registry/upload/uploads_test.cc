@@ -8,7 +8,7 @@ namespace {
 using registry::ChunkRange;
 using registry::UploadStatus;
 
-class UploadsTest : public ::testing::Test {
+class UploadsTest : public PlaneTest {
  protected:
   Result<UploadStatus> begin(oci::Algorithm algorithm = oci::Algorithm::sha256) {
     return fixture.run(fixture.registry().begin_upload(fixture.alice(), repository, algorithm));
@@ -26,13 +26,17 @@ class UploadsTest : public ::testing::Test {
     io::MemorySource source(as_bytes(rest));
     return fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, range, source, wanted));
   }
-  std::uint64_t staged_files() { return fixture.disk.list("/data/staging").value().size(); }
+  std::uint64_t staged_files() {
+    return GetParam() == "bucket" ? fixture.bucket.uploads().size() : fixture.disk.list("/data/staging").value().size();
+  }
 
-  Fixture fixture;
   oci::RepositoryName repository = name("team/app");
 };
+INSTANTIATE_TEST_SUITE_P(, UploadsTest, ::testing::Values("disk", "bucket"), PlaneTest::plane_name);
+class UploadsTestOnDisk : public UploadsTest {};
+INSTANTIATE_TEST_SUITE_P(, UploadsTestOnDisk, ::testing::Values("disk"), PlaneTest::plane_name);
 
-TEST_F(UploadsTest, ChunksBecomeTheBlob) {
+TEST_P(UploadsTest, ChunksBecomeTheBlob) {
   const auto session = begin().value().session;
   EXPECT_EQ(append(session, "one ", ChunkRange{0, 3})->received, 4U);
   EXPECT_EQ(append(session, "two ")->received, 8U);
@@ -42,7 +46,7 @@ TEST_F(UploadsTest, ChunksBecomeTheBlob) {
   EXPECT_EQ(staged_files(), 0U);
 }
 
-TEST_F(UploadsTest, EmptyBlobAndOtherAlgorithmsWork) {
+TEST_P(UploadsTest, EmptyBlobAndOtherAlgorithmsWork) {
   ASSERT_TRUE(finish(begin().value().session, "", digest("")));
   EXPECT_EQ(fixture.pull_blob("team/app", digest("")), "");
   const auto sha512 = oci::Digest::compute(oci::Algorithm::sha512, as_bytes("text"));
@@ -50,7 +54,7 @@ TEST_F(UploadsTest, EmptyBlobAndOtherAlgorithmsWork) {
   EXPECT_EQ(fixture.pull_blob("team/app", sha512), "text");
 }
 
-TEST_F(UploadsTest, ChunkAtAnotherOffsetChangesNothing) {
+TEST_P(UploadsTest, ChunkAtAnotherOffsetChangesNothing) {
   const auto session = begin().value().session;
   ASSERT_TRUE(append(session, "abc"));
   EXPECT_TRUE(fails_with(append(session, "zz", ChunkRange{2, 3}), ErrorCode::range, Subject::upload));
@@ -60,7 +64,7 @@ TEST_F(UploadsTest, ChunkAtAnotherOffsetChangesNothing) {
   EXPECT_TRUE(finish(session, "d", digest("abcd"), ChunkRange{3, 3}));
 }
 
-TEST_F(UploadsTest, WrongDigestEndsTheSession) {
+TEST_P(UploadsTest, WrongDigestEndsTheSession) {
   const auto session = begin().value().session;
   EXPECT_TRUE(fails_with(finish(session, "these", digest("those")), ErrorCode::invalid, Subject::digest));
   EXPECT_TRUE(fails_with(status(session), ErrorCode::not_found, Subject::upload));
@@ -68,7 +72,7 @@ TEST_F(UploadsTest, WrongDigestEndsTheSession) {
   EXPECT_EQ(staged_files(), 0U);
 }
 
-TEST_F(UploadsTest, InterruptedBodyKeepsItsBytes) {
+TEST_P(UploadsTest, InterruptedBodyKeepsItsBytes) {
   const auto session = begin().value().session;
   SlowSource broken("first half, ", std::chrono::milliseconds(5), true);
   const auto cut =
@@ -78,7 +82,7 @@ TEST_F(UploadsTest, InterruptedBodyKeepsItsBytes) {
   EXPECT_TRUE(finish(session, "second", digest("first half, second")));
 }
 
-TEST_F(UploadsTest, InterruptedFinalBodyKeepsSession) {
+TEST_P(UploadsTest, InterruptedFinalBodyKeepsSession) {
   const auto session = begin().value().session;
   SlowSource broken("first half, ", std::chrono::milliseconds(5), true);
   const auto cut = fixture.run(fixture.registry().finish_upload(fixture.alice(), repository, session, std::nullopt,
@@ -89,7 +93,7 @@ TEST_F(UploadsTest, InterruptedFinalBodyKeepsSession) {
 }
 
 // containerd does this after a broken connection or a 429.
-TEST_F(UploadsTest, InterruptedFirstBodyMayBeResentInFull) {
+TEST_P(UploadsTest, InterruptedFirstBodyMayBeResentInFull) {
   const auto session = begin().value().session;
   const auto whole = digest("first half, second");
   SlowSource broken("first half, ", std::chrono::milliseconds(5), true);
@@ -101,7 +105,7 @@ TEST_F(UploadsTest, InterruptedFirstBodyMayBeResentInFull) {
 }
 
 // Only the client knows at which offset the resent body starts.
-TEST_F(UploadsTest, InterruptedChunkIsNotAppendedTwice) {
+TEST_P(UploadsTest, InterruptedChunkIsNotAppendedTwice) {
   const auto session = begin().value().session;
   ASSERT_TRUE(append(session, "one "));
   SlowSource broken("tw", std::chrono::milliseconds(5), true);
@@ -119,7 +123,7 @@ io::Task<void> append_into(registry::Registry& registry, auth::Access who, oci::
       co_await registry.append_upload(std::move(who), std::move(where), std::move(session), std::nullopt, body));
 }
 
-TEST_F(UploadsTest, OneRequestAtATimeUsesASession) {
+TEST_P(UploadsTest, OneRequestAtATimeUsesASession) {
   const auto session = begin().value().session;
   SlowSource slow("abc", std::chrono::milliseconds(300), false);
   std::optional<Result<UploadStatus>> first;
@@ -132,7 +136,7 @@ TEST_F(UploadsTest, OneRequestAtATimeUsesASession) {
   EXPECT_TRUE(finish(session, "def", digest("abcdef")));
 }
 
-TEST_F(UploadsTest, SessionIsBoundToItsUserAndRepository) {
+TEST_P(UploadsTest, SessionIsBoundToItsUserAndRepository) {
   const auto session = begin().value().session;
   auto& registry = fixture.registry();
   const auto elsewhere = fixture.run(registry.upload_status(fixture.alice(), name("team/other"), session));
@@ -143,7 +147,7 @@ TEST_F(UploadsTest, SessionIsBoundToItsUserAndRepository) {
   EXPECT_TRUE(status(session));
 }
 
-TEST_F(UploadsTest, ForgedIdsAreNotFound) {
+TEST_P(UploadsTest, ForgedIdsAreNotFound) {
   const auto session = begin().value().session;
   std::string forged = session;
   forged.back() = forged.back() == '0' ? '1' : '0';
@@ -155,7 +159,7 @@ TEST_F(UploadsTest, ForgedIdsAreNotFound) {
 }
 
 // A client that did not receive the response repeats its PUT (H12).
-TEST_F(UploadsTest, FinishedSessionIsRememberedForATick) {
+TEST_P(UploadsTestOnDisk, FinishedSessionIsRememberedForATick) {
   const auto session = begin().value().session;
   ASSERT_TRUE(finish(session, "text", digest("text")));
   EXPECT_TRUE(finish(session, "text", digest("text")));
@@ -167,7 +171,7 @@ TEST_F(UploadsTest, FinishedSessionIsRememberedForATick) {
   EXPECT_TRUE(fails_with(finish(session, "never", digest("never")), ErrorCode::not_found, Subject::upload));
 }
 
-TEST_F(UploadsTest, RepeatedPutFailsAfterBlobIsDeleted) {
+TEST_P(UploadsTest, RepeatedPutFailsAfterBlobIsDeleted) {
   const auto session = begin().value().session;
   ASSERT_TRUE(finish(session, "text", digest("text")));
   ASSERT_TRUE(fixture.run(fixture.registry().delete_blob(fixture.alice(), repository, digest("text"))));
@@ -175,7 +179,7 @@ TEST_F(UploadsTest, RepeatedPutFailsAfterBlobIsDeleted) {
 }
 
 // The blob is stored, but the commit fails. A repeated PUT must either complete the upload or report that it is gone.
-TEST_F(UploadsTest, PutAfterFailedLinkNeedsNoBody) {
+TEST_P(UploadsTestOnDisk, PutAfterFailedLinkNeedsNoBody) {
   std::set<std::string> outcomes;
   for (std::uint64_t n = 1; n < 80; ++n) {
     for (const int pause : {0, 6}) {
@@ -202,7 +206,7 @@ TEST_F(UploadsTest, PutAfterFailedLinkNeedsNoBody) {
   EXPECT_EQ(outcomes, (std::set<std::string>{"done", "not_found"}));
 }
 
-TEST_F(UploadsTest, CancelRemovesTheBytes) {
+TEST_P(UploadsTest, CancelRemovesTheBytes) {
   const auto session = begin().value().session;
   ASSERT_TRUE(append(session, "abc"));
   EXPECT_TRUE(fixture.run(fixture.registry().cancel_upload(fixture.alice(), repository, session)));
@@ -216,7 +220,7 @@ TEST(Uploads, IdleTimeoutIsTwoHoursClampedToTwoToTenTicks) {
   EXPECT_EQ(registry::upload_idle_ticks_for(std::chrono::hours(21)), 2U);
 }
 
-TEST_F(UploadsTest, IdleSessionsExpireAndUsedOnesDoNot) {
+TEST_P(UploadsTestOnDisk, IdleSessionsExpireAndUsedOnesDoNot) {
   const auto idle = begin().value().session;
   const auto used = begin().value().session;
   for (int i = 0; i < 3; ++i) {
@@ -228,14 +232,14 @@ TEST_F(UploadsTest, IdleSessionsExpireAndUsedOnesDoNot) {
   EXPECT_EQ(staged_files(), 0U);
 }
 
-TEST_F(UploadsTest, EmptySessionSurvivesRestart) {
+TEST_P(UploadsTestOnDisk, EmptySessionSurvivesRestart) {
   const auto session = begin().value().session;
   fixture.restart();
   ASSERT_TRUE(finish(session, "late", digest("late")));
   EXPECT_EQ(fixture.pull_blob("team/app", digest("late")), "late");
 }
 
-TEST_F(UploadsTest, KillLosesOnlyEmptySessions) {
+TEST_P(UploadsTestOnDisk, KillLosesOnlyEmptySessions) {
   const auto empty = begin().value().session;
   const auto begun = begin().value().session;
   ASSERT_TRUE(append(begun, "a"));
@@ -245,7 +249,7 @@ TEST_F(UploadsTest, KillLosesOnlyEmptySessions) {
   EXPECT_EQ(status(begun)->received, 1U);
 }
 
-TEST_F(UploadsTest, SmallBlobMayBeResentAfterDiskFull) {
+TEST_P(UploadsTestOnDisk, SmallBlobMayBeResentAfterDiskFull) {
   const auto session = begin().value().session;
   fixture.disk.fail({.call = sim::Call::write, .nth = 1, .code = ErrorCode::out_of_space});
   EXPECT_TRUE(fails_with(finish(session, "small", digest("small")), ErrorCode::out_of_space));
@@ -255,7 +259,7 @@ TEST_F(UploadsTest, SmallBlobMayBeResentAfterDiskFull) {
   EXPECT_EQ(fixture.pull_blob("team/app", digest("small")), "small");
 }
 
-TEST_F(UploadsTest, OrphanedUploadsExpireAfterRestart) {
+TEST_P(UploadsTestOnDisk, OrphanedUploadsExpireAfterRestart) {
   ASSERT_TRUE(append(begin().value().session, "abc"));
   fixture.restart();
   fixture.ticks(5);
@@ -264,7 +268,7 @@ TEST_F(UploadsTest, OrphanedUploadsExpireAfterRestart) {
   EXPECT_EQ(staged_files(), 0U);
 }
 
-TEST_F(UploadsTest, NumberOfOpenSessionsIsLimited) {
+TEST_P(UploadsTest, NumberOfOpenSessionsIsLimited) {
   auto options = small_options();
   options.max_uploads = 2;
   Fixture small(options);
@@ -428,7 +432,7 @@ TEST_F(UploadBytesTest, BytesFromBeforeRestartAreChargedOnResume) {
   EXPECT_TRUE(append("alice", begin("alice"), 15));
 }
 
-TEST_F(UploadsTest, FailedSinglePushLeavesNothing) {
+TEST_P(UploadsTest, FailedSinglePushLeavesNothing) {
   io::MemorySource source(as_bytes("these"));
   const auto pushed = fixture.run(fixture.registry().push_blob(fixture.alice(), repository, digest("those"), source));
   EXPECT_TRUE(fails_with(pushed, ErrorCode::invalid, Subject::digest));
@@ -440,7 +444,7 @@ TEST_F(UploadsTest, FailedSinglePushLeavesNothing) {
   EXPECT_EQ(fixture.node->status().uploads, 0U);
 }
 
-TEST_F(UploadsTest, UploadRequiresCreatePermission) {
+TEST_P(UploadsTest, UploadRequiresCreatePermission) {
   auto& registry = fixture.registry();
   const auto reader = fixture.run(registry.begin_upload(fixture.bob(), repository, oci::Algorithm::sha256));
   EXPECT_TRUE(fails_with(reader, ErrorCode::denied));
@@ -448,7 +452,7 @@ TEST_F(UploadsTest, UploadRequiresCreatePermission) {
   EXPECT_TRUE(fails_with(anonymous, ErrorCode::unauthenticated));
 }
 
-TEST_F(UploadsTest, BodyLargerThanBufferArrivesIntact) {
+TEST_P(UploadsTest, BodyLargerThanBufferArrivesIntact) {
   std::string large;
   for (int i = 0; large.size() < 3 * MiB; ++i) large += std::to_string(i);
   fixture.push_blob("team/app", large);
