@@ -16,8 +16,8 @@ meta::log::Timings short_timings(const BucketClusterOptions& options) {
   using std::chrono::seconds;
   return {.lease_ttl = seconds(6),
           .renew_interval = seconds(2),
-          .poll_interval = milliseconds(700),
-          .verify_interval = seconds(10),
+          .poll_interval = milliseconds(500),
+          .verify_interval = seconds(30),
           .retry_interval = milliseconds(50),
           .read_timeout = seconds(1),
           .write_timeout = seconds(2),

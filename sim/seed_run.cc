@@ -128,7 +128,7 @@ BucketClusterOptions draw_bucket_cluster(SimRandom& draw) {
           .log_in_table = draw.one_in(3),
           .sub_path = draw.one_in(4),
           .cache_bytes = drawn_from(cache_sizes, draw),
-          .checkpoint_entries = draw.one_in(4) ? 200 : draw.between(8, 30),
+          .checkpoint_entries = draw.one_in(4) ? 200 : draw.between(4, 20),
           .retention = std::chrono::milliseconds(draw.below(1500))};
 }
 

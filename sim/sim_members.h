@@ -18,6 +18,7 @@
 #include "node/node.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
+#include "sim/ports/disk_tree.h"
 #include "sim/ports/network.h"
 #include "sim/ports/world.h"
 #include "sim/sim_log.h"

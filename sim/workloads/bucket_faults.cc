@@ -20,6 +20,7 @@ BucketFaultInjector::BucketFaultInjector(World& world, BucketCluster& cluster, B
       bucket_random_(world.random("bucket faults")) {}
 
 void BucketFaultInjector::inject() {
+  if (kinds_.crashes && !paused_across_trim_ && heal_random_.one_in(25)) pause_across_trim();
   if (heal_random_.one_in(2)) cluster_.heal();
   cluster_.restart_failed();
   if (kinds_.crashes) inject_crashes();
@@ -71,6 +72,25 @@ void BucketFaultInjector::inject_pauses() {
     cluster_.clock(chosen).jump_wall(std::chrono::hours(hours));
   }
   if (member_random_.one_in(8)) cluster_.clock(chosen).set_drift(draw_drift(member_random_));
+}
+
+// Entries are deleted only after two more checkpoints, which the other members rarely achieve during random faults.
+void BucketFaultInjector::pause_across_trim() {
+  constexpr std::uint64_t max_events_before_pause = 100;
+  const std::chrono::milliseconds duration(heal_random_.between(6000, 12'000));
+  end_service_faults();
+  cluster_.start_all();
+  SimExecutor& paused = cluster_.executor(heal_random_.below(cluster_.size()));
+  paused.pause_after(heal_random_.between(1, max_events_before_pause), duration);
+  paused_across_trim_ = true;
+  world_.run_for(duration + std::chrono::seconds(1));
+}
+
+void BucketFaultInjector::end_service_faults() {
+  cluster_.heal();
+  cluster_.network().set({});
+  for (BucketModel& service : cluster_.services()) service.set_faults({});
+  for (std::size_t i = 0; i < cluster_.size(); ++i) cluster_.disk(i).clear_faults();
 }
 
 // Makes one disk fail a call or run out of space, until the next round of faults.
@@ -129,12 +149,9 @@ std::vector<std::string> BucketFaultInjector::await_members() {
 }
 
 std::vector<std::string> BucketFaultInjector::recover() {
-  cluster_.heal();
-  cluster_.network().set({});
-  for (BucketModel& service : cluster_.services()) service.set_faults({});
+  end_service_faults();
   io::Duration pauses_end = world_.now();
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    cluster_.disk(i).clear_faults();
     pauses_end = std::max(pauses_end, cluster_.executor(i).cancel_scheduled_pause());
   }
   cluster_.start_all();

@@ -33,9 +33,11 @@ class BucketFaultInjector {
  private:
   void inject_crashes();
   void inject_pauses();
+  void pause_across_trim();
   void inject_disk_faults();
   void inject_network_faults();
   void inject_bucket_faults();
+  void end_service_faults();
   void kill_and_wipe_all();
   std::vector<std::string> await_members();
 
@@ -49,6 +51,7 @@ class BucketFaultInjector {
   SimRandom disk_random_;
   SimRandom network_random_;
   SimRandom bucket_random_;
+  bool paused_across_trim_ = false;
 };
 
 }  // namespace hansa::sim

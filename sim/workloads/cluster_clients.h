@@ -115,7 +115,7 @@ class ClusterClients {
   // Returns true if a data loss has left fewer copies of the content than a push needs.
   virtual bool lacks_copies(const oci::Digest&) { return false; }
   // Checks that content is durable at the moment of its acknowledgement (P1), unless it could have been collected since
-  // `began`. `was_short` is the result of lacks_copies() before the request, which the remaining copy may have answered.
+  // `began`. `was_short` is what lacks_copies() said before the request, which the remaining copy may have answered.
   virtual void check_durable(Client& client, const oci::Digest& digest, io::Duration began, bool was_short) = 0;
   void record_operation(History& history, Client& client, std::size_t member, Operation::Kind kind, std::string value,
                         io::Duration began, bool known, std::string expected = {});

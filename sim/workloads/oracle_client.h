@@ -1,7 +1,7 @@
-// OracleClient checks every response of a cluster against ReferenceRegistry. It sends all kinds of distribution requests
-// (conditional pushes, pushes with several tags, paginated and filtered listings, deletes and mounts) to random members,
-// one at a time, while a derived class injects faults. A response must not depend on which member serves it or on the
-// faults that the member has seen.
+// OracleClient checks every response of a cluster against ReferenceRegistry. It sends all kinds of distribution
+// requests (conditional pushes, pushes with several tags, paginated and filtered listings, deletes and mounts) to
+// random members, one at a time, while a derived class injects faults. A response must not depend on which member
+// serves it or on the faults that the member has seen.
 //
 // A request with an unknown outcome is retried until it gets a definite response, which may then be the response to a
 // repeated request. The cluster's grace period must be longer than the run, so that nothing is garbage-collected.
