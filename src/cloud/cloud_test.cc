@@ -115,6 +115,13 @@ TEST_F(CredentialCacheTest, FailedRenewalKeepsValidCredentialsAndIsNotRepeatedAt
   EXPECT_EQ(get(), 4);
 }
 
+TEST_F(CredentialCacheTest, RenewalThatHangsDoesNotUseUpTheTimeOfTheRequest) {
+  EXPECT_EQ(get(), 1);
+  hang_once = true;
+  ports.clock.advance(50min);
+  EXPECT_EQ(outcome(ports.run(io::with_deadline(4500ms, cache.get()))), "ok");
+}
+
 TEST_F(CredentialCacheTest, CredentialsThatLookExpiredAreUsedBriefly) {
   lifetime = -1h;
   EXPECT_EQ(get(), 1);
