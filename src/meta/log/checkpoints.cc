@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "io/http_retry.h"
 #include "meta/log/frame.h"
 
 namespace hansa::meta::log {
@@ -209,7 +210,8 @@ io::Task<Result<CheckpointSummary>> Checkpoints::load(CheckpointRef ref, sqlite:
   auto begin = [&target] { return target.begin_load(); };
   HANSA_CO_CHECK(co_await thread.run(std::move(begin)));
   for (std::size_t i = 0; i < manifest.part_hashes.size(); ++i) {
-    HANSA_CO_TRY(const auto records, co_await read_part(manifest, i));
+    auto read_next = [&] { return read_part(manifest, i); };  // A failure would repeat all earlier parts.
+    HANSA_CO_TRY(const auto records, co_await io::with_retries(io::RetryPolicy{}, ports_.random, read_next));
     auto add = [&] { return target.load(records); };
     HANSA_CO_CHECK(co_await thread.run(std::move(add)));
   }

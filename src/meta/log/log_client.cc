@@ -12,11 +12,30 @@ Error LogClient::about(ItemName name, Error error) const {
   return std::move(error).with_context("item " + to_string(name) + " of " + log_.location());
 }
 
-io::Task<Result<std::optional<std::string>>> LogClient::get(ItemName name) {
+io::Task<Result<std::optional<std::string>>> LogClient::get(ItemName name, io::Duration limit) {
   health_.update([](StoreHealth&, LogStatus& status) { ++status.reads; });
-  auto item = co_await io::with_deadline(options_.timings.read_timeout, log_.get(name));
+  auto item = co_await io::with_deadline(limit, log_.get(name));
   if (!item && item.error().code == ErrorCode::timeout) co_return about(name, std::move(item).error());
   co_return item;
+}
+
+io::Task<LogClient::Slots> LogClient::get_entries(std::vector<std::uint64_t> numbers) {
+  std::vector<Result<std::optional<std::string>>> results(numbers.size(), stopping_error());
+  auto read = [&](std::size_t index) -> io::Task<Result<void>> {
+    results[index] = co_await get({Series::entry, numbers[index]});
+    co_return Result<void>{};
+  };
+  std::vector<io::Task<Result<void>>> reads;
+  for (std::size_t i = 0; i < numbers.size(); ++i) reads.push_back(read(i));
+  Slots slots{.items = {}, .status = co_await run_all(std::move(reads))};
+  for (auto& result : results) {
+    if (!result) {
+      slots.status = std::move(result).error();
+      break;
+    }
+    slots.items.push_back(*std::move(result));
+  }
+  co_return slots;
 }
 
 io::Task<Result<void>> LogClient::create(ItemName name, io::SharedBytes value) {

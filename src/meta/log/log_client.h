@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "meta/log/entry.h"
 #include "meta/log/health.h"
@@ -18,17 +19,26 @@ namespace hansa::meta::log {
 inline constexpr std::size_t max_parallel_requests = 16;
 // How often a create is sent while its slot stays empty.
 inline constexpr int max_create_attempts = 4;
+// Running nodes notice a gap of this many entries. Starting nodes and restores look behind a shorter one.
+inline constexpr std::uint64_t gap_distance = 16;
 
 class LogClient {
  public:
   LogClient(CommitLog& log, const StoreOptions& options, Health& health)
       : log_(log), options_(options), health_(health) {}
 
-  io::Task<Result<std::optional<std::string>>> get(ItemName name);
+  io::Task<Result<std::optional<std::string>>> get(ItemName name) { return get(name, options_.timings.read_timeout); }
+  io::Task<Result<std::optional<std::string>>> get(ItemName name, io::Duration limit);
   io::Task<Result<void>> create(ItemName name, io::SharedBytes value);  // See CommitLog::create().
   io::Task<Result<void>> remove(ItemName name);
   // Creates the item, and returns whether it has this value or another one.
   io::Task<Result<bool>> create_and_confirm(ItemName name, io::SharedBytes value);
+
+  struct Slots {
+    std::vector<std::optional<std::string>> items;  // In the order of the numbers, up to the first read that failed.
+    Result<void> status;                            // The error of that read.
+  };
+  io::Task<Slots> get_entries(std::vector<std::uint64_t> numbers);  // Reads them all at once.
 
   // Decode an item that was read under the given number. Errors name the item.
   Result<Entry> parse_entry(std::uint64_t number, std::string bytes) const;

@@ -97,6 +97,7 @@ io::Task<Result<void>> PeerExchange::receive_entries(std::string body) {
   if (entries.empty() || !view_.ready()) co_return Result<void>{};
   const std::uint64_t last = entries.back().position.entry;
   auto applied = co_await view_.apply(std::move(entries));
+  if (epoch_of(last) == epoch_of(view_.entry())) reader_.expect(last);
   if (view_.entry() < last) reader_.wake();
   co_return applied;
 }
@@ -116,6 +117,7 @@ io::Task<Result<std::string>> PeerExchange::serve(std::string verb, std::string 
   if (epoch_of(senders_entry) != epoch_of(view_.entry())) {
     co_return make_error(ErrorCode::unavailable, "one of the two nodes has not noticed a restore of the commit log");
   }
+  reader_.expect(senders_entry);
   auto appended = co_await writer_.append(batch->id, io::share_bytes(std::string(bytes)));
   if (!appended) co_return to_unavailable(std::move(appended).error());
   co_return encode_entries_after(senders_entry);

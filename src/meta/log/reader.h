@@ -32,7 +32,10 @@ class Reader {
 
   // Records that `entry` has existed, so a log that ends earlier went back.
   void expect(std::uint64_t entry) { expected_ = std::max(expected_, entry); }
-  // Reads the view's last entry and the newest trim point again, and stops the store if one is missing or different.
+  std::uint64_t expected() const { return expected_; }
+  void expect_trim_point(std::uint64_t number) { expected_trim_point_ = std::max(expected_trim_point_, number); }
+  // Reads the first and the newest trim point and a sample of the view's latest entries again, and stops the store if
+  // one is missing or different.
   io::Task<Result<void>> verify();
 
  private:
@@ -40,14 +43,18 @@ class Reader {
     std::vector<std::string> items;
     bool reached_end = false;
   };
-  io::Task<void> round_loop();
+  io::Task<void> round_loop(io::TaskScope& scope);
+  io::Task<void> read_with_long_limit();
   io::Task<void> verify_loop();
   io::Task<void> expire_loop();
   io::Task<Result<void>> catch_up();
   io::Task<Result<bool>> advance();
   io::Task<Result<Run>> read_run(std::uint64_t first);
-  io::Task<Result<void>> read_into(std::uint64_t number, std::optional<std::string>& item);
+  io::Task<Result<void>> look_ahead();
   io::Task<Result<void>> load();
+  io::Task<Result<void>> verify_trim_points();
+  io::Task<Result<void>> verify_entries(std::vector<Position> positions);
+  std::vector<Position> sample_before(std::uint64_t last) const;
 
   const StorePorts& ports_;
   const Timings& timings_;
@@ -59,6 +66,10 @@ class Reader {
   Wakeup round_began_;
   std::uint64_t rounds_ = 0;  // The number of successful rounds.
   std::uint64_t expected_ = 0;
+  std::uint64_t expected_trim_point_ = 0;
+  std::uint64_t looked_ahead_ = 0;  // The last slot that look_ahead() has read.
+  std::uint64_t sampled_ = 0;       // The sample of the next verify() begins after this entry.
+  bool long_read_running_ = false;
   bool must_verify_ = true;
   Position verified_;  // The view's position at the last verify().
 };

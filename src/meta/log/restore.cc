@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <variant>
 
 #include "meta/log/checkpoints.h"
 #include "meta/log/frame.h"
@@ -17,6 +18,15 @@ namespace {
 
 constexpr std::size_t epoch_nonce_bytes = 16;
 
+bool is_first_of_epoch(std::uint64_t entry) {
+  return epoch_of(entry) > 0 && entry == (epoch_of(entry) << epoch_shift) + 1;
+}
+
+bool is_seal(const Entry& entry) {
+  const auto batch = entry.batches.size() == 1 ? decode_batch(entry.batches.front()) : std::nullopt;
+  return batch && batch->operations.size() == 1 && std::holds_alternative<op::Seal>(batch->operations.front());
+}
+
 // Rebuilds the state in a temporary database, and publishes it as the first checkpoint of a new epoch. The entry
 // numbers of that epoch are unused, so whatever is left of the old log cannot be mistaken for a part of the new one.
 class Restorer {
@@ -26,16 +36,15 @@ class Restorer {
 
   io::Task<Result<RestoreReport>> run(std::string name) {
     HANSA_CO_TRY(const auto listed, co_await find_checkpoints(ports_.bucket, options_.prefix));
-    const auto chosen = std::ranges::find_if(
-        listed, [&name](const ListedCheckpoint& one) { return one.complete && (name.empty() || one.name == name); });
-    if (chosen == listed.end()) co_return no_checkpoint_error(listed, name);
-    RestoreReport report{.checkpoint = chosen->name};
+    RestoreReport report;
+    HANSA_CO_TRY(report.checkpoint, co_await choose(listed, name));
     HANSA_CO_CHECK(co_await probe_provider(ports_, options_, client_));
     HANSA_CO_CHECK(co_await survey(listed));
     auto loaded = co_await checkpoints_.load({.name = report.checkpoint, .entry = 0, .hash = {}}, replica_, thread_);
     if (!loaded) co_return std::move(loaded).error().with_context("failed to load the checkpoint " + report.checkpoint);
     state_ = std::move(loaded->state);
     HANSA_CO_TRY(report.replayed, co_await replay_and_seal());
+    HANSA_CO_CHECK(co_await seal_end());
     HANSA_CO_CHECK(co_await start_epoch());
     HANSA_CO_TRY(const CheckpointSummary written, co_await checkpoints_.write(replica_, state_, last_trim_point_ + 1));
     HANSA_CO_CHECK(co_await publish(written.ref));
@@ -45,6 +54,36 @@ class Restorer {
   }
 
  private:
+  io::Task<Result<std::string>> choose(const std::vector<ListedCheckpoint>& listed, const std::string& name) {
+    std::string newest;
+    for (const ListedCheckpoint& one : listed) {
+      if (!one.complete || (!name.empty() && one.name != name)) continue;
+      if (!name.empty()) co_return name;
+      HANSA_CO_TRY(const bool leftover, co_await is_leftover(one, listed));
+      if (!leftover) co_return one.name;
+      if (newest.empty()) newest = one.name;
+    }
+    if (newest.empty()) co_return no_checkpoint_error(listed, name);
+    co_return newest;
+  }
+
+  // Returns true if a restore wrote the checkpoint and failed to publish it. A missing trim point alone does not show
+  // that, because the log may have been lost after a restore that succeeded.
+  io::Task<Result<bool>> is_leftover(const ListedCheckpoint& one, const std::vector<ListedCheckpoint>& listed) {
+    if (!is_first_of_epoch(one.entry)) co_return false;
+    HANSA_CO_TRY(const auto item, co_await client_.get({Series::trim, one.trim_point}));
+    if (const auto point = client_.parse_trim_point(one.trim_point, item.value_or(""))) {
+      co_return point->checkpoint.name != one.name;
+    }
+    const auto continues_old_epoch = [&one](const ListedCheckpoint& other) {
+      return other.complete && other.entry < one.entry && other.trim_point >= one.trim_point;
+    };
+    if (std::ranges::any_of(listed, continues_old_epoch)) co_return true;
+    HANSA_CO_TRY(const auto first, co_await client_.get({Series::entry, one.entry}));
+    HANSA_CO_TRY(const auto second, co_await client_.get({Series::entry, one.entry + 1}));
+    co_return first && !second;
+  }
+
   Error no_checkpoint_error(const std::vector<ListedCheckpoint>& listed, const std::string& name) const {
     std::string others;
     for (const ListedCheckpoint& one : listed) {
@@ -89,7 +128,7 @@ class Restorer {
       const ItemName slot{Series::entry, state_.position.entry + 1};
       HANSA_CO_TRY(auto item, co_await client_.get(slot));
       if (!item) {
-        HANSA_CO_TRY(const bool sealed, co_await client_.create_and_confirm(slot, make_seal().bytes));
+        HANSA_CO_TRY(const bool sealed, co_await client_.create_and_confirm(slot, make_seal(state_.position).bytes));
         if (sealed) break;
         continue;
       }
@@ -106,12 +145,48 @@ class Restorer {
     co_return replayed;
   }
 
-  Entry make_seal() const {
+  // The replay may have ended long before the entries that running nodes write. So this follows the log from its newest
+  // checkpoint, past damaged entries and short gaps, until a seal is its last entry.
+  io::Task<Result<void>> seal_end() {
+    std::uint64_t start = 0;
+    for (const TrimPoint& point : trim_points_) start = std::max(start, point.checkpoint.entry);
+    if (start == 0 || epoch_of(start) == epoch_of(state_.position.entry))
+      start = std::max(start, state_.position.entry);
+    // A seal with the wrong hash also stops a node.
+    std::string hash;
+    for (std::uint64_t slot = start; slot != 0;) {
+      HANSA_CO_TRY(const auto item, co_await client_.get({Series::entry, slot}));
+      if (!item && slot != start) {
+        const Entry seal = make_seal({.entry = slot - 1, .hash = hash});
+        HANSA_CO_TRY(const bool created, co_await client_.create_and_confirm({Series::entry, slot}, seal.bytes));
+        if (!created) continue;
+      }
+      const auto entry = client_.parse_entry(slot, item.value_or(""));
+      hash = entry ? entry->position.hash : "";
+      if (item ? entry && is_seal(*entry) : slot != start) {
+        HANSA_CO_TRY(slot, co_await find_entry_after(slot));
+      } else {
+        ++slot;
+      }
+    }
+    co_return Result<void>{};
+  }
+
+  // Returns the first entry within `gap_distance` after the slot, or 0.
+  io::Task<Result<std::uint64_t>> find_entry_after(std::uint64_t slot) {
+    for (std::uint64_t next = slot + 1; next < slot + gap_distance; ++next) {
+      HANSA_CO_TRY(const auto item, co_await client_.get({Series::entry, next}));
+      if (item) co_return next;
+    }
+    co_return std::uint64_t{0};
+  }
+
+  Entry make_seal(const Position& previous) const {
     const std::string seal = encode_operation(op::Seal{});
     const std::string_view operations[] = {seal};
     const std::string batch = encode_batch({.lease = 0, .nonce = ports_.random.next(), .sequence = 0}, operations);
     const std::string_view batches[] = {batch};
-    return make_entry(options_.cluster_id, state_.format, state_.position, batches);
+    return make_entry(options_.cluster_id, state_.format, previous, batches);
   }
 
   // Writes the first entry of the epoch, which nodes verify like any other. An interrupted restore may have taken one.
@@ -138,6 +213,8 @@ class Restorer {
                     .previous = {}};
     HANSA_CO_TRY(const bool created, co_await create_trim_point(point));
     if (!created) {
+      const auto removed = co_await remove_checkpoint(checkpoint.name);
+      static_cast<void>(removed.has_value());  // The next restore passes over what is left.
       co_return make_error(ErrorCode::conflict,
                            "a node or another restore wrote to the log meanwhile; stop all nodes and restore again");
     }
@@ -149,6 +226,13 @@ class Restorer {
       }
       HANSA_CO_CHECK(co_await run_all(std::move(fills)));
     }
+    co_return Result<void>{};
+  }
+
+  io::Task<Result<void>> remove_checkpoint(std::string name) {
+    HANSA_CO_TRY(const auto listed, co_await find_checkpoints(ports_.bucket, options_.prefix));
+    const auto found = std::ranges::find(listed, name, &ListedCheckpoint::name);
+    if (found != listed.end()) HANSA_CO_CHECK(co_await checkpoints_.remove(found->keys));
     co_return Result<void>{};
   }
 

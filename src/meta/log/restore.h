@@ -25,6 +25,8 @@ io::Task<Result<std::vector<std::string>>> list_checkpoints(object_store::Object
 // still follow it without a gap. Of `options` it uses the cluster id, the prefix, the timings and the view's path,
 // beside which it keeps a temporary database. The view itself is not touched, but its directory must exist.
 //
+// The newest is not one that a failed restore has left, if there is another.
+//
 // Stop all nodes first. A node that still runs stops when it notices the restore, and a node that starts with an old
 // view replaces it. All leases end. The alarm "rewound" is raised, so that no content is deleted until the operator
 // clears it. Objects that were deleted after the restored state are missing although records name them, so the

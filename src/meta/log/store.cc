@@ -191,6 +191,8 @@ class LogStore final : public Store {
       // The list precedes the reads, so the log must reach every entry that a listed checkpoint covers.
       HANSA_CO_TRY(const auto listed, co_await find_checkpoints(ports_.bucket, options_.prefix));
       if (!listed.empty()) reader_.expect(listed.front().entry);
+      // The trim point in a checkpoint's name may be unpublished, but the one before it existed.
+      for (const auto& one : listed) reader_.expect_trim_point(std::max<std::uint64_t>(one.trim_point, 1) - 1);
       reading_ = true;
       reader_.start(tasks_.scope());
       tasks_.scope().spawn("append to the log", writer_.run());

@@ -75,6 +75,9 @@ struct Timings {
   // 100 keys per entry of that number waits for proportionally more entries.
   io::Duration checkpoint_interval = std::chrono::hours(1);
   std::uint64_t checkpoint_entries = 1000;
+  // The number of entries causes no checkpoint sooner than this after the last one, so that a node can load a
+  // checkpoint before it is deleted. At most a twelfth of `retention` applies.
+  io::Duration checkpoint_spacing = std::chrono::minutes(5);
   io::Duration retention = std::chrono::hours(1);  // The time between a trim point and the deletion of its entries.
 };
 
@@ -136,7 +139,7 @@ class Store : public ReplicatedStore {
   // Serves append_verb and entries_verb. The caller must have authenticated the peer.
   virtual io::Task<Result<io::PeerResponse>> handle_peer(io::PeerRequest request) = 0;
 
-  // Reads this node's last entry again, and stops the store if the log went back. Call it before deleting content.
+  // Reads some recent entries again, and stops the store if the log went back. Call it before deleting content.
   virtual io::Task<Result<void>> verify() = 0;
   // Writes a checkpoint of all commits that were acknowledged before the call, and returns its name.
   virtual io::Task<Result<std::string>> checkpoint() = 0;

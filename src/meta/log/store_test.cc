@@ -41,13 +41,13 @@ TEST_F(LogStoreTest, ConcurrentCommitsShareEntriesOfLimitedSize) {
   EXPECT_THAT(a.store->status().entry - before, ::testing::AnyOf(3U, 4U));
 }
 
-TEST_F(LogStoreTest, AnIdleNodeWritesTwiceAMinuteAndUnusedLeasesCostNothing) {
+TEST_F(LogStoreTest, AnIdleNodeWritesEvery45SecondsAndUnusedLeasesCostNothing) {
   bucket.requests.clear();
   for (int i = 0; i < 60; ++i) {
     a.lease();
     world.run_for(5s);
   }
-  EXPECT_LE(bucket.requests["create"] + bucket.requests["put"], 2U * 3U * 5U);
+  EXPECT_LE(bucket.requests["create"] + bucket.requests["put"], 3U * 7U) << "two renewals and a lost slot";
   EXPECT_EQ(a.store->status().node_leases, 2U);
 }
 
@@ -105,6 +105,21 @@ TEST_F(LogStoreTest, CallsFailFastDuringAnOutageWhileSnapshotsWork) {
     EXPECT_TRUE(a.store->health().reachable);
     a.put("other", "x");
   }
+}
+
+TEST_F(LogStoreTest, AFetchOfCredentialsThatOutlastsAReadEndsTheOutage) {
+  a.items.credential_fetch = 25s;
+  EXPECT_FALSE(a.run(a.store->barrier()));
+  world.run_for(32s);
+  EXPECT_TRUE(a.store->health().reachable);
+  a.put("k", "1");
+}
+
+TEST_F(LogStoreTest, AThrottledNodeCatchesUp) {
+  b.items.entry_reads_per_failure = 10;
+  for (int i = 0; i < 100; ++i) a.put("k", "x");
+  world.run_for(30s);
+  EXPECT_EQ(b.peek("k").version, 100U);
 }
 
 TEST_F(LogStoreTest, TheViewFollowsOtherNodesByPolling) {

@@ -28,6 +28,28 @@ class LogTrimTest : public LogCluster {
   }
   std::vector<std::string> checkpoints() { return a.run(list_checkpoints(bucket, test_prefix)).value(); }
   Result<RestoreReport> restore_from(const std::string& name) { return c.run(restore(c.ports(), c.options, name)); }
+  // Lets `a` append entries, of which the provider loses `lost` before the last one is written.
+  void make_gap(int before, int lost) {
+    for (int i = 0; i < before; ++i) a.put("k", "before the gap");
+    b.get("k");
+    const auto backup = bucket.objects;
+    for (int i = 0; i < lost; ++i) a.put("k", "in the gap");
+    bucket.objects = backup;
+    a.put("k", "behind the gap");
+  }
+  // Runs a restore that fails when it is about to publish its checkpoint.
+  void interrupt_restore(const std::string& name) {
+    bucket.before = [](std::string operation, std::string key) -> io::Task<Result<void>> {
+      if (operation == "create" && key.contains("/trim/")) co_return make_error(ErrorCode::denied, "interrupted");
+      co_return Result<void>{};
+    };
+    EXPECT_FALSE(restore_from(name));
+    bucket.before = nullptr;
+  }
+  void expect_no_commit(TestNode& node) {
+    const auto late = node.run(node.store->commit(put_commit("k", "late")));
+    EXPECT_TRUE(!late || late->status != CommitStatus::committed);
+  }
   void expect_went_back(const Error& error) {
     EXPECT_EQ(error.code, ErrorCode::corrupt);
     EXPECT_THAT(error.message, HasSubstr("hansa cluster restore"));
@@ -161,6 +183,79 @@ TEST_F(LogTrimTest, VerifyNoticesThatAnotherEntryHasTakenTheSlot) {
   expect_went_back(a.stopped.value());
 }
 
+TEST_F(LogTrimTest, VerifyNoticesAnyGapInAQuietLog) {
+  ASSERT_TRUE(a.run(a.store->verify()));
+  make_gap(2, 1);
+  EXPECT_FALSE(a.run(a.store->verify()));
+}
+
+TEST_F(LogTrimTest, VerifyNoticesALongGapInABusyLogWithFewReads) {
+  for (int i = 0; i < 160; ++i) a.put("k", "x");
+  const std::uint64_t reads = a.store->status().reads;
+  ASSERT_TRUE(a.run(a.store->verify()));
+  EXPECT_LE(a.store->status().reads - reads, 18U);
+  make_gap(70, 16);
+  EXPECT_FALSE(a.run(a.store->verify()));
+}
+
+TEST_F(LogTrimTest, AStartingNodeDoesNotTakeAShortGapForTheEnd) {
+  make_gap(0, 15);
+  expect_went_back(c.start().error());
+}
+
+TEST_F(LogTrimTest, ANodeDoesNotTakeAGapForTheEndIfAPeerIsBehindIt) {
+  make_gap(0, 1);
+  connect();
+  a.put("k", "announced");
+  world.run_for(100ms);
+  expect_went_back(b.stopped.value());
+}
+
+TEST_F(LogTrimTest, AMissingFirstTrimPointStopsRunningAndRestartingNodes) {
+  trim(a);
+  b.stop();
+  bucket.objects.erase(key_of(Series::trim, 1));
+  EXPECT_THAT(b.start().error().message, HasSubstr("trim point 1 is missing"));
+  EXPECT_FALSE(a.run(a.store->verify()));
+}
+
+TEST_F(LogTrimTest, TheViewShowsThatTrimPointsAreMissing) {
+  trim_and_delete();
+  a.put("k", "2");
+  b.stop();
+  a.stop();
+  erase("log/trim/");
+  erase("checkpoints/");
+  EXPECT_THAT(a.start().error().message, HasSubstr("trim point 1 is missing"));
+}
+
+TEST_F(LogTrimTest, CheckpointsOfABusyLogKeepTheirSpacing) {
+  a.options.timings.checkpoint_entries = 1;
+  a.options.timings.retention = 1h;
+  b.stop();
+  ASSERT_TRUE(a.start());
+  world.run_for(4min);
+  EXPECT_EQ(count("log/trim/"), 1U);
+  world.run_for(2min);
+  EXPECT_EQ(count("log/trim/"), 2U);
+}
+
+TEST_F(LogTrimTest, ALoadRepeatsAFailedPartAndContinuesAfterAFailedLoad) {
+  for (int i = 0; i < 20; ++i) a.put("many/" + std::to_string(i), "x");
+  a.checkpoint();
+  int failures = 5;  // One more than the attempts of a load.
+  int loads = 0;
+  bucket.before = [&](std::string, std::string key) -> io::Task<Result<void>> {
+    if (key.ends_with("/part-00000001")) ++loads;
+    if (key.ends_with("/part-00000002") && failures-- > 0) co_return make_error(ErrorCode::disconnected, "reset");
+    co_return Result<void>{};
+  };
+  ASSERT_TRUE(c.start());
+  bucket.before = nullptr;
+  EXPECT_LT(loads, 4);
+  EXPECT_EQ(c.store->sums({}).value().sums, a.store->sums({}).value().sums);
+}
+
 TEST_F(LogTrimTest, CheckpointsOrObjectsWithoutALogAreNotAnEmptyRegistry) {
   a.stop();
   b.stop();
@@ -219,20 +314,67 @@ TEST_F(LogTrimTest, ARestoreKeepsTheEntriesUpToAGapAndSurvivesMissingTrimPoints)
 }
 
 TEST_F(LogTrimTest, ARestoreStopsRunningNodesAndCanBeRepeatedAfterAnInterruption) {
-  bucket.before = [](std::string operation, std::string key) -> io::Task<Result<void>> {
-    if (operation == "create" && key.contains("/trim/")) co_return make_error(ErrorCode::denied, "interrupted");
-    co_return Result<void>{};
-  };
-  EXPECT_FALSE(restore_from(""));
-  bucket.before = nullptr;
-  const auto late = a.run(a.store->commit(put_commit("k", "late")));
-  EXPECT_TRUE(!late || late->status != CommitStatus::committed);
+  interrupt_restore("");
+  expect_no_commit(a);
   world.run_for(6s);
   EXPECT_TRUE(a.stopped && b.stopped);
   expect_went_back(b.start().error());
   ASSERT_TRUE(restore_from(""));
   ASSERT_TRUE(b.start());
   EXPECT_EQ(b.get("k").value, "1");
+}
+
+TEST_F(LogTrimTest, ARestoreOfAnOldCheckpointSealsTheEndOfTheLog) {
+  const std::string old = checkpoints().front();
+  a.options.timings.poll_interval = 1h;  // The old checkpoint stays.
+  b.stop();
+  ASSERT_TRUE(a.start());
+  trim(a);
+  a.put("k", "2");
+  a.checkpoint();
+  interrupt_restore(old);
+  expect_no_commit(a);
+}
+
+TEST_F(LogTrimTest, ARestoreSealsTheEndBehindADamagedEntryAndAGap) {
+  flip_a_byte(key_of(Series::entry, a.store->status().entry));
+  b.stop();
+  a.put("k", "2");
+  a.put("k", "3");
+  bucket.objects.erase(key_of(Series::entry, a.store->status().entry));
+  a.put("k", "4");
+  interrupt_restore("");
+  expect_no_commit(a);
+}
+
+TEST_F(LogTrimTest, TheNewestCheckpointIsNotTheLeftoverOfAFailedRestore) {
+  const std::string old = checkpoints().front();
+  a.put("k", "2");
+  const std::uint64_t gap = a.store->status().entry;
+  a.put("k", "newest");
+  const std::string newest = a.checkpoint();
+  a.stop();
+  b.stop();
+  bucket.objects.erase(key_of(Series::entry, gap));
+  interrupt_restore(old);
+  ASSERT_EQ(checkpoints().size(), 3U);
+  EXPECT_EQ(restore_from("").value().checkpoint, newest);
+  const std::string restored = checkpoints().front();
+  erase("log/");
+  EXPECT_EQ(restore_from("").value().checkpoint, restored) << "it was published, although the trim point is lost";
+  ASSERT_TRUE(b.start());
+  EXPECT_EQ(b.get("k").value, "newest");
+}
+
+TEST_F(LogTrimTest, ARestoreThatLosesItsTrimPointRemovesItsCheckpoint) {
+  const auto before = checkpoints();
+  bucket.before = [this](std::string operation, std::string key) -> io::Task<Result<void>> {
+    if (operation == "create" && key.contains("/trim/")) bucket.objects[key] = io::share_bytes("another");
+    co_return Result<void>{};
+  };
+  EXPECT_EQ(restore_from("").error().code, ErrorCode::conflict);
+  bucket.before = nullptr;
+  EXPECT_EQ(checkpoints(), before);
 }
 
 }  // namespace

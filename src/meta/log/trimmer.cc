@@ -11,6 +11,7 @@ namespace {
 constexpr std::uint64_t records_per_entry = 100;  // Bounds the cost of checkpoints per entry in a large registry.
 constexpr io::Duration max_wait_for_checkpoint = std::chrono::minutes(10);
 constexpr int max_checkpoint_attempts = 3;  // Another node may publish an older checkpoint first.
+constexpr int spacings_per_retention = 12;
 constexpr int polls_after_failure = 12;
 
 }  // namespace
@@ -56,7 +57,10 @@ bool Trimmer::is_checkpoint_due() {
   if (point.number != newest_.point.number) newest_ = {.point = point, .since = ports_.clock.monotonic()};
   if (view_.entry() <= point.checkpoint.entry) return false;
   const std::uint64_t enough = std::max(options_.timings.checkpoint_entries, records_ / records_per_entry);
-  return view_.entry() - point.checkpoint.entry >= enough || is_older(newest_, options_.timings.checkpoint_interval);
+  const Timings& timings = options_.timings;
+  const io::Duration spacing = std::min(timings.checkpoint_spacing, timings.retention / spacings_per_retention);
+  if (view_.entry() - point.checkpoint.entry >= enough && is_older(newest_, spacing)) return true;
+  return is_older(newest_, timings.checkpoint_interval);
 }
 
 io::Task<Result<std::string>> Trimmer::checkpoint() {

@@ -29,6 +29,7 @@ View::View(const StoreOptions& options, Health& health, Checkpoints& checkpoints
   auto state = decode_state(stored.origin, options_.cluster_id);
   if (state && state->revision == stored.revision) {
     state_ = *std::move(state);
+    content_epoch_ = epoch_of(entry());
   } else {
     needs_load_ = must_discard_ = true;
   }
@@ -131,19 +132,22 @@ io::Task<Result<void>> View::load(CheckpointRef checkpoint) {
   recent_.clear();
   recent_bytes_ = 0;
   if (on_load) on_load();
-  // Another epoch may use the same revisions for other changes.
-  const bool discard = std::exchange(must_discard_, false) || epoch_of(checkpoint.entry) != epoch_of(entry());
-  auto loaded = co_await replace_content(std::move(checkpoint), discard);
-  if (!loaded && discard) must_discard_ = true;
+  auto loaded = co_await replace_content(std::move(checkpoint));
   needs_load_ = !loaded || must_discard_;
   report();
   co_return loaded;
 }
 
-io::Task<Result<void>> View::replace_content(CheckpointRef checkpoint, bool discard) {
-  if (discard || checkpoint.name.empty()) {
+// A load writes only the records that differ, so what an unfinished one has written is kept for the next.
+io::Task<Result<void>> View::replace_content(CheckpointRef checkpoint) {
+  const std::uint64_t epoch = epoch_of(checkpoint.entry);
+  // Another epoch may use the same revisions for other changes.
+  if (std::exchange(must_discard_, false) || epoch != content_epoch_ || checkpoint.name.empty()) {
     auto clear = [this] { return replica_->discard(); };
-    HANSA_CO_CHECK(co_await thread_.run(std::move(clear)));
+    auto cleared = co_await thread_.run(std::move(clear));
+    if (!cleared) must_discard_ = true;
+    HANSA_CO_CHECK(std::move(cleared));
+    content_epoch_ = epoch;
   }
   if (checkpoint.name.empty()) {
     auto begin_empty = [this]() -> Result<void> {

@@ -55,7 +55,7 @@ class View {
   void invalidate();  // Discards the content at the next load(), which becomes necessary.
 
  private:
-  io::Task<Result<void>> replace_content(CheckpointRef checkpoint, bool discard);
+  io::Task<Result<void>> replace_content(CheckpointRef checkpoint);
   void remember(std::vector<Entry> entries);
   void suspend_reads();
   void report();
@@ -70,6 +70,7 @@ class View {
   State state_;
   std::deque<Entry> recent_;
   std::size_t recent_bytes_ = 0;
+  std::uint64_t content_epoch_ = 0;  // Of the records in the file, including those of an unfinished load.
   bool needs_load_ = false;
   bool must_discard_ = false;
   std::atomic<bool> ready_ = false;

@@ -72,7 +72,7 @@ io::Task<Result<void>> Writer::write(const std::vector<Queued>& group) {
   int failed_creates = 0;
   for (int attempt = 0; attempt < max_lost_slots; ++attempt) {
     const State& state = view_.state();
-    if (!view_.ready() || state.sealed || state.format > newest_format) {
+    if (!view_.ready() || state.sealed || state.format > newest_format || view_.entry() < reader_.expected()) {
       HANSA_CO_CHECK(co_await reader_.sync());
       continue;
     }

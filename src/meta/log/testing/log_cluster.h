@@ -42,6 +42,8 @@ class FaultyLog final : public CommitLog {
   std::function<io::Task<Result<void>>(ItemName, io::SharedBytes)> next_create;
   std::function<io::Task<Result<void>>()> before_next_get;
   bool overwrites = false;
+  io::Duration credential_fetch{};  // Requests wait this long, until one of them is not cancelled meanwhile.
+  int entry_reads_per_failure = 0;  // 0 means that none fails.
 
   std::string location() const override { return real.location(); }
   io::Task<Result<std::optional<std::string>>> get(ItemName name) override {
@@ -49,6 +51,9 @@ class FaultyLog final : public CommitLog {
     if (name.series == Series::entry && before_next_get) {
       const auto hook = std::exchange(before_next_get, nullptr);
       HANSA_CO_CHECK(co_await hook());
+    }
+    if (name.series == Series::entry && entry_reads_per_failure > 0 && ++entry_reads_ % entry_reads_per_failure == 0) {
+      co_return make_error(ErrorCode::too_many, "slow down");
     }
     co_return co_await real.get(name);
   }
@@ -67,10 +72,14 @@ class FaultyLog final : public CommitLog {
 
  private:
   io::Task<Result<void>> travel() {
+    if (credential_fetch > 0s) HANSA_CO_CHECK(co_await io::sleep_for(credential_fetch));
+    credential_fetch = 0s;
     HANSA_CO_CHECK(co_await io::sleep_for(outage == ErrorCode::timeout ? 1h : latency));
     if (outage) co_return make_error(*outage, "the provider is away");
     co_return Result<void>{};
   }
+
+  int entry_reads_ = 0;
 };
 
 inline Commit put_commit(std::string key, std::string value, std::vector<Compare> compares = {}, LeaseId lease = 0) {
