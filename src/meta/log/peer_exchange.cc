@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/bytes.h"
+#include "crypto/digest.h"
 #include "meta/log/frame.h"
 
 namespace hansa::meta::log {
@@ -11,6 +13,19 @@ constexpr std::size_t max_preferred_writers = 2;
 constexpr int avoidance_in_timeouts = 3;  // A peer that failed is avoided for this many times `forward_timeout`.
 
 }  // namespace
+
+std::string describe_peer_body(std::string_view body) {
+  return R"({"sha256":")" + hex_encode(as_bytes(crypto::sha256(body))) + R"("})";
+}
+
+io::Task<Result<std::string>> read_peer_body(std::shared_ptr<io::ByteSource> source, std::string description) {
+  std::string body;
+  if (source) {
+    HANSA_CO_TRY(body, co_await io::read_to_end(std::move(source), max_peer_body_bytes));
+  }
+  if (describe_peer_body(body) == description) co_return body;
+  co_return make_error(ErrorCode::corrupt, "a message about the commit log was altered on its way between two nodes");
+}
 
 void PeerExchange::set_peers(Peers peers) {
   const MutexLock guard(mutex_);
@@ -38,11 +53,10 @@ std::vector<io::NodeId> PeerExchange::preferred_writers() {
 io::Task<Result<std::string>> PeerExchange::call(io::NodeId peer, std::string_view verb, std::string body) {
   const auto current = peers();
   if (!current) co_return make_error(ErrorCode::unavailable, "this node has no peers");
-  io::PeerRequest request{
-      .verb = std::string(verb), .arguments = "{}", .body = std::make_shared<io::BufferedSource>(std::move(body))};
+  io::PeerRequest request{.verb = std::string(verb), .arguments = describe_peer_body(body), .body = nullptr};
+  request.body = std::make_shared<io::BufferedSource>(std::move(body));
   HANSA_CO_TRY(const io::PeerResponse response, co_await current->network->call(std::move(peer), std::move(request)));
-  if (!response.body) co_return std::string();
-  co_return co_await io::read_to_end(response.body, max_peer_body_bytes);
+  co_return co_await read_peer_body(response.body, response.result);
 }
 
 io::Task<Result<void>> PeerExchange::forward(io::NodeId peer, io::SharedBytes batch, io::Duration timeout) {

@@ -12,12 +12,19 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/mutex.h"
 #include "meta/log/writer.h"
 
 namespace hansa::meta::log {
+
+// Returns the arguments or the result of a message with this body. The peer network signs those but not the body, so
+// they contain its SHA-256.
+std::string describe_peer_body(std::string_view body);
+// Reads the body of a message. `source` may be null. Fails with ErrorCode::corrupt unless it matches `description`.
+io::Task<Result<std::string>> read_peer_body(std::shared_ptr<io::ByteSource> source, std::string description);
 
 class PeerExchange {
  public:

@@ -113,14 +113,15 @@ class LogStore final : public Store {
 
   io::Task<Result<io::PeerResponse>> handle_peer(io::PeerRequest request) override {
     if (!request.body) co_return make_error(ErrorCode::invalid, "the request " + request.verb + " has no body");
-    HANSA_CO_TRY(std::string body, co_await io::read_to_end(request.body, max_peer_body_bytes));
+    HANSA_CO_TRY(std::string body, co_await read_peer_body(request.body, request.arguments));
     HANSA_CO_CHECK(request.verb == append_verb ? admit(Health::Access::write) : admit_running());
     auto serve = [this, verb = request.verb, body = std::move(body)]() mutable {
       return peers_.serve(std::move(verb), std::move(body));
     };
     HANSA_CO_TRY(std::string response, co_await tasks_.call<std::string>(std::move(serve)));
-    if (response.empty()) co_return io::PeerResponse{.result = "{}", .body = nullptr};
-    co_return io::PeerResponse{.result = "{}", .body = std::make_shared<io::BufferedSource>(std::move(response))};
+    io::PeerResponse answer{.result = describe_peer_body(response), .body = nullptr};
+    if (!response.empty()) answer.body = std::make_shared<io::BufferedSource>(std::move(response));
+    co_return answer;
   }
 
   io::Task<void> close() override {

@@ -39,8 +39,8 @@ namespace hansa::meta::log {
 inline constexpr std::uint32_t newest_format = 1;
 inline constexpr std::size_t max_cluster_id_bytes = 128;
 
-// The verbs of the peer protocol that Store::handle_peer() serves. Their arguments and results are "{}", and requests
-// and responses have binary bodies of at most max_peer_body_bytes.
+// The verbs of the peer protocol that Store::handle_peer() serves. Requests and responses have binary bodies of at most
+// max_peer_body_bytes. Their arguments and results are {"sha256":HEX} of the body, so that the signature covers it.
 inline constexpr std::string_view append_verb = "log.append";    // Asks the preferred writer to append a batch.
 inline constexpr std::string_view entries_verb = "log.entries";  // Delivers new entries.
 inline constexpr std::size_t max_peer_body_bytes = 2 * MiB;

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <list>
 
+#include "crypto/digest.h"
+#include "crypto/sha256.h"
 #include "meta/log/frame.h"
 #include "meta/log/testing/log_cluster.h"
 
@@ -162,6 +164,55 @@ TEST_F(LogStoreTest, AFallbackAfterALostAnswerOfTheWriterDoesNotApplyTheBatchAga
   const io::Duration began = world.now();
   b.put("k", "newer");
   EXPECT_LT(world.now() - began, 1s) << "the silent writer is avoided";
+}
+
+// An attacker on the network path can replace bodies, but not the signed arguments and results.
+class AlteredPeerBodies : public LogStoreTest {
+ protected:
+  // Makes `a` the preferred writer of `b`. Its entries reach `b` only in responses.
+  void route_through(io::PeerNetwork::Handler handler) {
+    a.peer = std::make_unique<sim::SimPeer>(network, a.id, a.executor);
+    a.peer->serve(std::move(handler));
+    b.peer = std::make_unique<sim::SimPeer>(network, b.id, b.executor);
+    b.store->set_peers({.network = b.peer.get(), .self = b.id, .ranked = [this] { return std::vector{a.id, b.id}; }});
+  }
+  static std::string forge(std::string bytes) { return bytes.replace(bytes.find("honest"), 6, "forged"); }
+
+  int altered = 0;
+};
+
+TEST_F(AlteredPeerBodies, BatchIsNotAppended) {
+  route_through([this](io::NodeId, io::PeerRequest request) -> io::Task<Result<io::PeerResponse>> {
+    HANSA_CO_TRY(const std::string body, co_await io::read_to_end(request.body, max_peer_body_bytes));
+    request.body = std::make_shared<io::BufferedSource>(forge(body));
+    ++altered;
+    co_return co_await a.store->handle_peer(request);
+  });
+  b.put("k", "honest");
+  EXPECT_EQ(altered, 1);
+  EXPECT_EQ(a.get("k").value, "honest");
+}
+
+TEST_F(AlteredPeerBodies, EntryIsNotApplied) {
+  route_through([this](io::NodeId, io::PeerRequest request) -> io::Task<Result<io::PeerResponse>> {
+    HANSA_CO_TRY(io::PeerResponse response, co_await a.store->handle_peer(request));
+    HANSA_CO_TRY(const std::string body, co_await io::read_to_end(response.body, max_peer_body_bytes));
+    Decoder in(body);
+    std::vector<std::string> entries;
+    in.repeat([&] { entries.push_back(in.text()); });
+    // The checksum at the end of an entry has no key, so the attacker can compute it.
+    const std::string content = forge(entries.back().substr(0, entries.back().size() - crypto::sha256_bytes));
+    entries.back() = content + crypto::sha256(content);
+    Encoder out;
+    out.count(entries.size());
+    for (const std::string& entry : entries) out.text(entry);
+    response.body = std::make_shared<io::BufferedSource>(out.take());
+    ++altered;
+    co_return response;
+  });
+  b.put("k", "honest");
+  EXPECT_EQ(altered, 1);
+  EXPECT_EQ(b.peek("k").value, "honest");
 }
 
 io::Task<void> commit_until(TestNode* node, const bool* done) {
