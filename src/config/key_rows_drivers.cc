@@ -11,7 +11,7 @@ const std::array<Key, 87> driver_rows =
      "Directory in the bucket; default: none on s3, otherwise /zot"},
     {"storage.storageDriver.bucket", text, built, "", "Name of the bucket; required", "s3, gcs"},
     {"storage.storageDriver.chunksize", integer, built, "",
-     "Bytes per part of an upload; default: 8 MiB; clamped to 5 to 20 MiB, because parts are held in memory", "s3, gcs"},
+     "Bytes per part of an upload; default: 8 MiB; clamped to between 5 and 20 MiB", "s3, gcs"},
     {"storage.storageDriver.useragent", text, built, "", "User-Agent of the requests"},
     {"storage.storageDriver.region", text, built, "",
      "Region of the bucket; default: from AWS_REGION or the profile", "s3"},
