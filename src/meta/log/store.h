@@ -39,8 +39,8 @@ namespace hansa::meta::log {
 inline constexpr std::uint32_t newest_format = 1;
 inline constexpr std::size_t max_cluster_id_bytes = 128;
 
-// The verbs of the peer protocol that Store::handle_peer() serves. Their arguments and results are "{}", and requests
-// and responses have binary bodies of at most max_peer_body_bytes.
+// The verbs of the peer protocol that Store::handle_peer() serves. Requests and responses have binary bodies of at most
+// max_peer_body_bytes. Their arguments and results are {"sha256":HEX} of the body, so that the signature covers it.
 inline constexpr std::string_view append_verb = "log.append";    // Asks the preferred writer to append a batch.
 inline constexpr std::string_view entries_verb = "log.entries";  // Delivers new entries.
 inline constexpr std::size_t max_peer_body_bytes = 2 * MiB;
@@ -75,6 +75,9 @@ struct Timings {
   // 100 keys per entry of that number waits for proportionally more entries.
   io::Duration checkpoint_interval = std::chrono::hours(1);
   std::uint64_t checkpoint_entries = 1000;
+  // The number of entries causes no checkpoint sooner than this after the last one, so that a node can load a
+  // checkpoint before it is deleted. At most a twelfth of `retention` applies.
+  io::Duration checkpoint_spacing = std::chrono::minutes(5);
   io::Duration retention = std::chrono::hours(1);  // The time between a trim point and the deletion of its entries.
 };
 
@@ -136,7 +139,7 @@ class Store : public ReplicatedStore {
   // Serves append_verb and entries_verb. The caller must have authenticated the peer.
   virtual io::Task<Result<io::PeerResponse>> handle_peer(io::PeerRequest request) = 0;
 
-  // Reads this node's last entry again, and stops the store if the log went back. Call it before deleting content.
+  // Reads some recent entries again, and stops the store if the log went back. Call it before deleting content.
   virtual io::Task<Result<void>> verify() = 0;
   // Writes a checkpoint of all commits that were acknowledged before the call, and returns its name.
   virtual io::Task<Result<std::string>> checkpoint() = 0;
