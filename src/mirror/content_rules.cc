@@ -180,7 +180,9 @@ struct ContentEntry {
 
 Result<ContentEntry> compile_content_entry(const ContentSettings& settings) {
   ContentEntry entry;
-  auto prefix = oci::Glob::compile(without_outer(settings.prefix, "/"));
+  const std::string_view pattern = without_outer(settings.prefix, "/");
+  // zot accepts an empty prefix, which matches no repository. Neither does "-".
+  auto prefix = oci::Glob::compile(pattern.empty() ? "-" : pattern);
   if (!prefix) return std::move(prefix).error().with_context("prefix");
   entry.prefix = std::move(*prefix);
   entry.literal = settings.prefix.find_first_of("*?[\\") == std::string::npos;
