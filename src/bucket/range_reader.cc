@@ -44,7 +44,9 @@ io::Task<Result<void>> RangeReader::load(std::uint64_t offset) {
   HANSA_CO_CHECK(co_await source_->read_exactly(buffer_));
   for (std::size_t at = 0; at < buffer_.size(); at += blob::chunk_size) {
     const ConstBytes chunk = ConstBytes(buffer_).subspan(at, std::min(blob::chunk_size, buffer_.size() - at));
-    if (blob::crc32c(chunk) != (*sums_)[(start + at) / blob::chunk_size]) {
+    // The checksums may come from another store's object of this digest, and this one may be too long.
+    const std::uint64_t index = (start + at) / blob::chunk_size;
+    if (index >= sums_->size() || blob::crc32c(chunk) != (*sums_)[index]) {
       co_return damaged_object(store_, object_, "does not match its checksum at offset " + std::to_string(start + at));
     }
   }

@@ -1,6 +1,6 @@
-// The interface for requests between cluster members. It carries blob data and forwarded upload requests, never
-// metadata. The production implementation uses authenticated HTTP/1.1. The simulated one delays, drops, duplicates and
-// reorders messages.
+// The interface for requests between cluster members. It carries blob data, forwarded upload requests and the entries
+// of a commit log. The production implementation uses HTTP/1.1 and authenticates everything but the bodies. The
+// simulated one delays, drops, duplicates and reorders messages.
 //
 // Each call is delivered at most once. If the response is lost, the call fails with ErrorCode::ambiguous.
 #pragma once
