@@ -117,7 +117,7 @@ class Storage {
   // Returns a whole verified blob. The caller must have limited object.size. Fails like open().
   io::Task<Result<std::string>> read(Object object);
   bool is_cached(const oci::Digest& digest) const;
-  // Returns the cache, for blobs that come from elsewhere. It fails with ErrorCode::out_of_space if a blob does not fit.
+  // Returns the cache, for blobs from elsewhere. It fails with ErrorCode::out_of_space if a blob does not fit.
   blob::FetchStore& cache();
 
   // Returns a URL from which anyone can download the object for presigned_url_lifetime. Fails with

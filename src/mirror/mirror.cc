@@ -24,7 +24,7 @@ class AssembledMirror final : public Mirror {
   void start(io::TaskScope& scope) override {
     context_.set_scope(scope);
     blobs_.run(scope);
-    scope.spawn("mirror completion", completer_.run());
+    scope.spawn("mirror completion", run());
   }
 
   io::Task<Result<CopyOutcome>> copy(CopyRequest request) override {
@@ -37,6 +37,12 @@ class AssembledMirror final : public Mirror {
   }
 
  private:
+  // A node may still receive requests of peers after it has closed the scope.
+  io::Task<void> run() {
+    co_await completer_.run();
+    blobs_.stop_serving();
+  }
+
   Context context_;
   Owners owners_{context_};
   MirroredBlobs blobs_{context_, owners_};

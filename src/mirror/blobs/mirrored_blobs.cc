@@ -103,6 +103,7 @@ void MirroredBlobs::serve(cluster::PeerDispatch& dispatch) {
 }
 
 io::Task<Result<io::PeerResponse>> MirroredBlobs::answer_peer(io::PeerRequest call) {
+  if (stopped_) co_return make_error(ErrorCode::unavailable, "this member is stopping");
   HANSA_CO_TRY(auto request, decode_owner_request(call.arguments, *context_.upstreams()));
   auto done = co_await io::with_deadline(peer_poll_interval, work_for_peer(std::move(request), call.verb == blob_verb));
   if (done) co_return done;

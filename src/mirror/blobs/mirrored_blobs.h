@@ -7,6 +7,7 @@
 // Thread safety: may be used from any executor.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <string>
@@ -26,6 +27,8 @@ class MirroredBlobs {
       : context_(context), owners_(owners), loader_(context, owners) {}
   void run(io::TaskScope& scope) { loader_.run(scope); }
   void serve(cluster::PeerDispatch& dispatch);
+  // Makes later requests of peers fail, so that they turn to the next member. Call it when the scope is cancelled.
+  void stop_serving() { stopped_ = true; }
 
   // If the caller reads `to_end`, returns when the first bytes have arrived, and the reader withholds the last ones
   // until the digest has matched (H11). Otherwise returns when it has matched.
@@ -45,6 +48,7 @@ class MirroredBlobs {
   Context& context_;
   const Owners& owners_;
   BlobLoader loader_;
+  std::atomic<bool> stopped_ = false;
   mutable Mutex mutex_;
   std::map<std::string, std::shared_ptr<Arrival>> arrivals_ HANSA_GUARDED_BY(mutex_);
 };
