@@ -226,5 +226,13 @@ class SharedMirror(ht.TestCase):
     def blob_path(self, digest):
         return f'/v2/{self.repository}/blobs/{digest}'
 
+    def wait_complete(self, tag):
+        """Waits until the image is stored, which happens shortly after a client has received its last byte."""
+        def is_listed():
+            with self.proxy.failing(store_proxy.only(lambda request: '/tags/list' in request.path, respond(404))):
+                response = get(self.one.url, f'/v2/{self.repository}/tags/list')
+            return response.status == 200 and tag in (json.loads(response.body)['tags'] or [])
+        self.mirror.wait(is_listed, f'{tag} is complete')
+
     def metric(self, name, **labels):
         return self.mirror.metric(name, upstream=host_of(self.proxy.url), **labels)

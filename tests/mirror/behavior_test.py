@@ -151,6 +151,7 @@ class BadInput:
         self.origin.push_image(self.repository, 'v2')
         self.mirror.configure(self.entry())
         mt.pull(self.one.url, self.repository, 'v1')
+        self.wait_complete('v1')
         self.one.expect(404, 'GET', self.manifest_path('absent'))
         for fault in (store_proxy.disconnect, mt.respond(502)):
             with self.proxy.failing(fault):
@@ -158,6 +159,15 @@ class BadInput:
                     self.assertEqual(mt.pull(node.url, self.repository, 'v1'), digest)
                     self.assertIn(mt.host_of(self.proxy.url), node.expect(503, 'GET', self.manifest_path('v2')).body.decode())
         self.mirror.wait(lambda: mt.get(self.one.url, self.manifest_path('v2')).status == 200, 'the upstream is used again')
+
+    def test_a_hung_upstream_delays_a_cached_tag_by_seconds_at_most(self):
+        digest, _ = self.origin.push_image(self.repository, 'v1')
+        self.mirror.configure(self.entry(responseHeaderTimeout='10m'))
+        mt.pull(self.one.url, self.repository, 'v1')
+        self.wait_complete('v1')
+        with self.proxy.failing(store_proxy.hang):
+            # Without a limit on the check, these would run into the client's timeout.
+            self.assertEqual(mt.together(lambda url: mt.pull(url, self.repository, 'v1'), [n.url for n in self.nodes]), [digest] * 3)
 
     def test_wrong_blob_bytes_are_neither_stored_nor_delivered_completely(self):
         self.mirror.configure(self.entry())
@@ -210,7 +220,8 @@ class BadInput:
             self.two.expect(404, 'GET', self.blob_path(ht.sha256(secret)))
 
     def test_a_push_cannot_rely_on_a_blob_that_has_not_arrived(self):
-        digest, (_, layer) = self.origin.push_image(self.repository, 'v1', layers=1)
+        digest, blobs = self.origin.push_image(self.repository, 'v1', layers=1)
+        layer = blobs[1]
         self.mirror.configure(self.entry())
         headers = {'Content-Type': ht.OCI_MANIFEST}
         with self.proxy.failing(store_proxy.only(mt.is_download(layer), mt.respond(503))):
@@ -225,7 +236,8 @@ class BadInput:
             self.one.request('PUT', self.manifest_path('index'), index, {'Content-Type': ht.OCI_INDEX})
             self.two.expect(400, 'PUT', self.manifest_path(digest), manifest, headers)
         self.mirror.wait(lambda: try_to_get(self.one.url, self.blob_path(layer)), 'the blob arrives')
-        mt.pull(self.one.url, self.repository, 'v1')
+        for blob in blobs:
+            self.three.expect(200, 'HEAD', self.blob_path(blob))
         self.three.expect(201, 'PUT', self.manifest_path('mine'), manifest, headers)
 
     def test_credentials_do_not_follow_a_redirect(self):
@@ -314,6 +326,7 @@ class Background:
         pushed, _ = self.one.push_image(self.repository, 'pushed', layers=1, layer_size=300_000)
         for tag in tags:
             mt.pull(self.one.url, self.repository, tag)
+            self.wait_complete(tag)
         self.mirror.configure(self.entry(maxSize='250KB'))
         self.mirror.wait(lambda: self.metric('hansa_mirror_evicted_manifests_total') > 0, 'an image is evicted')
         with self.proxy.failing(store_proxy.disconnect):
@@ -329,6 +342,7 @@ class Reload:
         other, _ = self.origin.push_image(self.repository, 'other')
         self.mirror.configure(self.entry())
         mt.pull(self.one.url, self.repository, 'cached')
+        self.wait_complete('cached')
         self.mirror.configure(self.entry(), enable=False)
         self.assertEqual(self.two.tag(self.repository, 'other')[0], None)
         self.assertEqual(mt.pull(self.two.url, self.repository, 'cached'), cached)
