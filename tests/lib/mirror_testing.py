@@ -75,7 +75,7 @@ class Deployment:
     def warnings(self):
         routine = re.compile(r'"level":"(info|debug)"')
         return '\n'.join(f'{file.parent.name}: {line}' for file in self.log_files
-                         for line in [text for text in file.read_text().splitlines() if not routine.search(text)][-10:])
+                         for line in [text for text in file.read_text().splitlines() if not routine.search(text)][-5:])
 
     def node_at(self, port):
         """Returns the cluster node that owns the outgoing connection with this local port."""

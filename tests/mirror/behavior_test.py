@@ -39,7 +39,8 @@ class OnDemand:
         mt.pull(self.two.url, self.repository, images['arm64'][0])
 
     def test_a_blob_is_streamed_before_it_has_arrived(self):
-        _, (_, layer) = self.origin.push_image(self.repository, 'v1', layers=1, layer_size=LAYER_SIZE)
+        # The server sends a blob in pieces of 512 KiB.
+        _, (_, layer) = self.origin.push_image(self.repository, 'v1', layers=1, layer_size=4 * LAYER_SIZE)
         self.mirror.configure(self.entry())
         pause = mt.HalfWay()
         with self.proxy.failing(store_proxy.only(mt.is_download(layer), pause)), contextlib.ExitStack() as stack:
@@ -281,7 +282,10 @@ class BadInput:
         for _ in range(2):
             self.assertEqual(mt.pull(url, self.repository, 'here'), here)
             self.assertEqual(mt.pull(self.one.url, self.repository, 'there'), there)
-        paths = [self.manifest_path('absent'), self.manifest_path(unknown), self.blob_path(unknown)]
+        # Blob requests that cross each other wait 15 seconds before they look for a loop.
+        paths = [self.manifest_path('absent'), self.manifest_path(unknown)] + [self.blob_path(unknown)] * ht.FULL
+        for start in (url, self.one.url):
+            self.assertEqual(mt.get(start, self.blob_path(unknown)).status, 404)
         for path in paths:
             statuses = mt.together(lambda start: mt.get(start, path).status, [url, self.one.url] * 2)  # noqa: B023
             self.assertEqual(statuses, [404] * 4, path)
@@ -352,7 +356,8 @@ class Reload:
     def test_unusable_settings_keep_the_previous_ones(self):
         digest, _ = self.origin.push_image(self.repository, 'v1')
         self.mirror.configure(self.entry())
-        broken = mt.sync_config(self.entry(urls=['https://localhost:1'], certDir=str(self.directory / 'absent')))
+        (self.directory / 'without-key.cert').touch()
+        broken = mt.sync_config(self.entry(urls=['https://localhost:1'], certDir=str(self.directory)))
         self.mirror.rewrite(broken, message='failed to reload the sync settings')
         self.assertEqual(mt.pull(self.one.url, self.repository, 'v1'), digest)
 

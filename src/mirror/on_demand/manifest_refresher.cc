@@ -11,6 +11,8 @@
 namespace hansa::mirror {
 namespace {
 
+constexpr int max_tag_checks = 2;  // For one request, if the first check meets a conflict.
+
 std::string refresh_key(const Route& route, const oci::Reference& reference) {
   return oci::to_string(reference) + " " + route.key();
 }
@@ -58,8 +60,18 @@ io::Task<Result<void>> ManifestRefresher::refresh(Route route, oci::Reference re
   });
 }
 
-// The view may be outdated. That is harmless, because the commit compares the version of the tag.
+// A conflict does not show that the tag is current: the view may have been outdated, or the previous image may just
+// have been completed. The answer is dropped all the same, because it may be older than the change.
 io::Task<Result<void>> ManifestRefresher::refresh_tag(Route route, oci::Tag tag) {
+  for (int check = 0; check < max_tag_checks; ++check) {
+    const auto checked = co_await check_tag(route, tag);
+    if (checked || checked.error().code != ErrorCode::precondition) co_return checked;
+  }
+  co_return Result<void>{};
+}
+
+// Fails with ErrorCode::precondition if the tag has changed here since this node's view of it.
+io::Task<Result<void>> ManifestRefresher::check_tag(const Route& route, const oci::Tag& tag) {
   HANSA_CO_TRY(const LocalTag before, current_tag(context_, route, tag));
   if (before.state.pushed) co_return Result<void>{};
   Failures failures;
@@ -70,7 +82,7 @@ io::Task<Result<void>> ManifestRefresher::refresh_tag(Route route, oci::Tag tag)
     if (answer) {
       const auto recorded = co_await record_tag(target, *std::move(answer), before);
       if (recorded) checks_.add(refresh_key(route, tag), interval);
-      if (recorded || recorded.error().code == ErrorCode::precondition) co_return Result<void>{};
+      if (recorded || recorded.error().code == ErrorCode::precondition) co_return recorded;
       co_return as_storing_error(target, recorded.error());
     }
     if (answer.error().code == ErrorCode::cancelled) co_return answer.error();

@@ -36,6 +36,7 @@ class ManifestRefresher {
   };
 
   io::Task<Result<void>> refresh_tag(Route route, oci::Tag tag);
+  io::Task<Result<void>> check_tag(const Route& route, const oci::Tag& tag);
   io::Task<Result<Answer>> ask_for_tag(const Target& target, const oci::Tag& tag, const catalog::MirrorTag& before);
   io::Task<Result<void>> record_tag(const Target& target, Answer answer, const LocalTag& before);
   io::Task<Result<void>> fetch_digest(Route route, oci::Digest digest);

@@ -228,6 +228,18 @@ TEST_P(OnDemand, ASlowCheckDoesNotUndoANewerOne) {
   EXPECT_EQ(answers, Names{newest});
 }
 
+TEST_P(OnDemand, AMovedTagIsFollowedAlthoughThePreviousImageIsCompletedDuringTheCheck) {
+  const std::string first = publish(*hub, "app", {"v1"}, {"one"});
+  hub->latency = milliseconds(100);
+  EXPECT_EQ(pull("app", "v1"), first);
+  ASSERT_TRUE(is_incomplete("app", first));
+  world().run_for(milliseconds(50));
+  hub->latency = milliseconds(900);
+  const std::string second = publish(*hub, "app", {"v1"}, {"two"});
+  EXPECT_EQ(pull("app", "v1"), second);
+  EXPECT_FALSE(is_incomplete("app", first));
+}
+
 TEST_P(OnDemand, AnImportedTagIsRefreshed) {
   push_image("app", "v1", "old", std::string(catalog::adoption_user));
   cached("app", "v1", "new");

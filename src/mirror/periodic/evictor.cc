@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view eviction_task = "evict";
 constexpr int pause_per_scan_time = 20;  // A large registry spends at most a twentieth of one thread on scans.
+constexpr io::Duration reload_check_interval = std::chrono::seconds(1);
 constexpr std::size_t repositories_per_page = 500;
 
 // Returns the revision of the latest change to any repository. Ticks and pull statistics do not count.
@@ -55,9 +56,19 @@ Result<catalog::Plan> plan_victim(const catalog::Planning& planning, const Candi
 Evictor::Evictor(const Ports& ports, CounterTable& counters)
     : ports_(ports), counters_(counters), leader_(ports.store, ports.catalog, std::string(eviction_task)) {}
 
+// Ends early after a reload, so that a new limit applies at once.
+io::Task<Result<void>> Evictor::pause(io::Duration duration) {
+  const std::shared_ptr<const Upstreams> before = ports_.upstreams();
+  for (io::Duration left = duration; left > io::Duration::zero() && ports_.upstreams() == before;
+       left -= reload_check_interval) {
+    HANSA_CO_CHECK(co_await io::sleep_for(std::min(left, reload_check_interval)));
+  }
+  co_return Result<void>{};
+}
+
 io::Task<void> Evictor::run(io::Duration interval) {
   while (true) {
-    const auto slept = co_await io::sleep_for(std::max(interval, pause_per_scan_time * std::exchange(scan_time_, {})));
+    const auto slept = co_await pause(std::max(interval, pause_per_scan_time * std::exchange(scan_time_, {})));
     if (!slept) break;
     const auto done = co_await round();
     if (!done && done.error().code == ErrorCode::cancelled) break;

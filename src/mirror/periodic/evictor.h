@@ -24,6 +24,7 @@ class Evictor {
   io::Task<void> run(io::Duration interval);  // Ends when it is cancelled.
 
  private:
+  io::Task<Result<void>> pause(io::Duration duration);
   io::Task<Result<void>> round();
   // Returns true if some upstream has victims.
   io::Task<Result<bool>> measure(const Upstreams& upstreams, Inventories& inventories);
