@@ -27,7 +27,7 @@ import report
 
 HEADING = '## As a mirror'
 QUICK = bool(os.environ.get('HANSA_BENCH_QUICK'))
-ROUNDS, LAYER_MIB, LINK_MIB, MEMORY_MIB = (1, 2, 4, (8, 32)) if QUICK else (3, 16, 8, (64, 2048))
+ROUNDS, LAYER_MIB, LINK_MIB, MEMORY_MIB = (1, 2, 4, (8, 32)) if QUICK else (3, 16, 8, (256, 2048))
 CLIENTS, LAYERS, PARALLEL_LAYERS = 8, 4, 3  # containerd and docker fetch three layers at a time.
 BLOCK = 64 * 1024
 ZOT = ht.CLIENTS / 'zot-sync'
