@@ -162,6 +162,13 @@ Result<void> check_sizes(const Planning& planning, const ManifestPut& put) {
   return {};
 }
 
+Result<bool> is_mirrored_subject(const Planning& planning, const oci::RepositoryName& name, const oci::Digest& digest) {
+  HANSA_TRY(const auto stored, planning.view.manifest_record(name, digest));
+  if (stored) return !stored->record.upstream.empty();
+  HANSA_TRY(const Revision incomplete, planning.view.mod_of(keys::incomplete(name, digest)));
+  return incomplete != 0;
+}
+
 Error not_as_expected(const std::string& what) {
   return make_error(ErrorCode::precondition, Subject::manifest, what + "; fetch the current state and retry");
 }
@@ -224,7 +231,10 @@ Result<Plan> plan_put_manifest(const Planning& planning, const ManifestPut& put)
   if (record.subject) {
     HANSA_TRY(const auto subject, planning.view.manifest(put.repository, *record.subject));
     HANSA_TRY(const auto before, planning.view.manifest_record(put.repository, put.digest));
-    record.alone = (before && before->record.alone) || (!subject && tags.empty() && put.upstream.empty());
+    HANSA_TRY(const bool mirrored, is_mirrored_subject(planning, put.repository, *record.subject));
+    // A mirrored subject may go at any time, and must not take a pushed referrer with it (ADR 26).
+    const bool independent = put.upstream.empty() && (mirrored || (!subject && tags.empty()));
+    record.alone = (before && before->record.alone) || independent;
     if (!subject) {  // A stale view may be missing the subject (H9).
       const std::string subject_key = keys::manifest(put.repository, *record.subject);
       HANSA_TRY(const Revision subject_mod, planning.view.mod_of(subject_key));

@@ -82,11 +82,13 @@ Result<bool> Snapshot::is_standalone_referrer(Id repo, Id digest) {
 }
 
 // Garbage collection of the subject counts only if the same user pushed both. Otherwise a user with only push rights
-// could push an untagged copy of the subject and have another user's referrer collected with it.
+// could push an untagged copy of the subject and have another user's referrer collected with it. The removal of a
+// mirrored subject is an eviction, and never counts.
 Result<bool> Snapshot::subject_deleted_since(const oci::RepositoryName& name, const Stored<ManifestRecord>& referrer) {
   if (!referrer.record.subject) return false;
   HANSA_TRY(const auto gone, tombstone(name, *referrer.record.subject));
-  if (!gone || (gone->record.swept && gone->record.manifest.pushed_by != referrer.record.pushed_by)) return false;
+  if (!gone || !gone->record.manifest.upstream.empty()) return false;
+  if (gone->record.swept && gone->record.manifest.pushed_by != referrer.record.pushed_by) return false;
   return gone->record.deleted_at(gone->mod) > referrer.record.pushed_at(referrer.mod);
 }
 

@@ -68,6 +68,8 @@ io::Task<Result<MirroredBlobs::Opened>> MirroredBlobs::open(BlobRequest request,
   Arrival::State state = arrival->state();
   const bool downloading = state.partial != nullptr || state.verified;
   Opened opened{.reader = nullptr, .shared = arrival->claimed.exchange(true) || !downloading};
+  // The caller took the end from the declared size, but may have joined a download of another size.
+  if (state.partial && request.size && *request.size != state.partial->size()) to_end = false;
   // If all of a blob would be withheld, waiting costs nothing and lets a failure become a status code.
   if (to_end && state.stage == Arrival::Stage::arriving && state.partial->size() > blob::withheld_tail) {
     if (auto staged = co_await local.read_staged(state.partial->staged_id())) {

@@ -84,6 +84,37 @@ TEST_P(MirroredBlobs, ABlobOfAnotherSizeThanDeclaredIsRejected) {
   EXPECT_FALSE(contains("app", "layer") || is_complete("app", body));
 }
 
+TEST_P(MirroredBlobs, ARangeToTheDeclaredEndOfALongerDownloadWaitsForTheDigest) {
+  std::string body = publish(*hub, "app", {}, {layer});
+  body.replace(body.find("1048576"), 7, "200000");
+  hub->add_manifest("app", body, {"v1"});
+  hub->repositories["app"].blobs[digest(layer)][5] ^= 1;
+  hub->piece_delay = milliseconds(100);
+  begin_download("app", layer, clients[0]);
+  world().run_for(milliseconds(300));
+  ASSERT_EQ(pull("app", "v1"), body);
+  registry::BlobPull range;
+  range.length = 200'000;
+  begin_download("app", layer, clients[1], 0, range);
+  ASSERT_TRUE(eventually([this] { return clients[1].done(); }));
+  EXPECT_TRUE(clients[1].outcome != "ok" && clients[1].bytes.empty()) << clients[1].outcome;
+}
+
+TEST_P(MirroredBlobs, AnotherMirrorsHeadSucceedsOnlyForStoredBytes) {
+  const std::string body = publish(*hub, "app", {"v1"}, {"declared"});
+  hub->repositories["app"].blobs.erase(digest("declared"));
+  hub->repositories["app"].blobs[digest("claimed")] = "guessed";
+  hub->add_blob("app", "real");
+  ASSERT_EQ(pull("app", "v1"), body);
+  const auto head = [this](const std::string& content) {
+    return code_of(run(registry().head_blob(as("bob", {"", "other"}), name("app"), digest(content))));
+  };
+  EXPECT_EQ(head("declared"), "not_found");
+  EXPECT_EQ(head("claimed"), "unavailable");
+  EXPECT_EQ(head("real"), "ok");
+  EXPECT_TRUE(contains("app", "real"));
+}
+
 TEST_P(MirroredBlobs, RangesAndEmptyBlobsAreServed) {
   hub->add_blob("app", layer);
   hub->add_blob("app", "");

@@ -23,6 +23,8 @@ class Completer {
   // Scans the records until it is cancelled.
   io::Task<void> run();
   void request(catalog::IncompleteId id);
+  // Makes one attempt without waiting in the queue. Only the catalog tells whether the manifest is stored afterwards.
+  io::Task<Result<void>> complete(catalog::IncompleteId id);
 
  private:
   struct Backoff {
@@ -33,7 +35,6 @@ class Completer {
   io::Task<Result<void>> scan();
   bool is_due(const std::string& key);
   io::Task<void> attempt(catalog::IncompleteId id);
-  io::Task<Result<void>> complete(catalog::IncompleteId id);
   io::Task<Result<void>> remove(catalog::IncompleteId id, std::string reason);
 
   Context& context_;

@@ -23,6 +23,16 @@ Result<bool> belongs_to_local_manifest(Context& context, const Target& target, c
   return complete.has_value() || incomplete != 0;
 }
 
+// Returns true if the upstream named `other` mirrors the same repository as `target`, and is configured before it.
+bool is_earlier_upstream(const Upstreams& upstreams, const std::string& other, const Target& target) {
+  for (const auto& upstream : upstreams) {
+    if (!upstream->rules.upstream_name(target.local)) continue;
+    if (upstream->client->name() == target.name()) return false;
+    if (upstream->client->name() == other) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 io::Task<Result<bool>> is_allowed_by_digest(Context& context, Target target, Document document) {
@@ -65,7 +75,9 @@ io::Task<Result<CopyResult>> ImageCopy::copy_root(oci::Reference reference, std:
     HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
     HANSA_CO_TRY(before, catalog::mirror_tag(view, target_.local, claim.tag));
   }
-  if (before.pushed) co_return CopyResult::pushed_tag;
+  if (before.pushed || is_earlier_upstream(*context_.upstreams(), before.upstream, target_)) {
+    co_return CopyResult::pushed_tag;
+  }
   claim.seen = before.version;
   HANSA_CO_TRY(digest, co_await target_.client().resolve(target_.source, reference));
   if (only_signed && before.digest != digest && !is_attachment_tag(*tag)) {
@@ -115,6 +127,13 @@ io::Task<Result<void>> ImageCopy::copy_tree(oci::Digest digest, const PlatformFi
     };
     HANSA_CO_CHECK(co_await manifests_.copy(target_, *document, std::move(on_progress)));
     ++outcome_.manifests;
+    // Nothing retained the children until now, so a long copy may have lost the first ones to garbage collection.
+    for (const oci::Digest& child : children) {
+      HANSA_CO_TRY(const auto kept, stored_manifest(context_, target_, child));
+      if (kept || std::erase(present_, child) == 0) continue;
+      visited_.erase(child);
+      HANSA_CO_CHECK(co_await copy_tree(child, platforms, depth + 1));
+    }
   }
   present_.push_back(digest);
   co_return Result<void>{};

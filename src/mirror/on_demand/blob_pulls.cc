@@ -45,6 +45,16 @@ std::string blob_text(const Route& route, const oci::Digest& digest) {
   return "the blob " + digest.text() + " of " + route.local.text();
 }
 
+io::Task<Result<void>> store_from_any(MirroredBlobs& blobs, const BlobSources& sources, std::string what) {
+  Failures failures;
+  for (const BlobRequest& request : sources.requests) {
+    const auto stored = co_await blobs.store(request);
+    if (stored || stored.error().code == ErrorCode::cancelled) co_return stored;
+    failures.add(request.target, stored.error());
+  }
+  co_return failures.for_client(Subject::blob, what);
+}
+
 std::uint64_t requested_bytes(const registry::BlobPull& pull, std::uint64_t size) {
   return std::min(pull.suffix != 0 ? pull.suffix : pull.length, size - std::min(size, pull.offset));
 }
@@ -56,8 +66,11 @@ io::Task<Result<registry::BlobHead>> BlobPulls::head(auth::Access who, Route rou
   const auto stored = co_await registry.head_blob(who, route.local, digest);
   if (stored || stored.error().code != ErrorCode::not_found) co_return stored;
   HANSA_CO_TRY(const BlobSources sources, find_blob_sources(context_, route, digest));
-  // Some clients send their credentials only when they are challenged. Another mirror never pushes.
-  if ((who.may_push(route.local) || who.identity().anonymous()) && who.mirror_hints().via.empty()) {
+  if (!who.mirror_hints().via.empty()) {
+    HANSA_CO_CHECK(co_await store_from_any(blobs_, sources, blob_text(route, digest)));
+    co_return co_await registry.head_blob(who, route.local, digest);
+  }
+  if (may_be_pushing(who, route)) {
     if (!sources.awaited && !sources.present) co_return stored;
     for (const BlobRequest& request : sources.requests) {
       if (!sources.awaited || co_await blobs_.store(request)) break;

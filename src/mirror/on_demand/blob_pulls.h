@@ -15,7 +15,8 @@ class BlobPulls {
   BlobPulls(Context& context, MirroredBlobs& blobs) : context_(context), blobs_(blobs) {}
 
   // A caller that may be pushing gets an answer only for stored bytes, because it will skip the upload. If an
-  // incomplete manifest needs the blob, the call waits for them.
+  // incomplete manifest needs the blob, the call waits for them. Another mirror always waits for them, because it takes
+  // the answer as permission to share its own copy.
   io::Task<Result<registry::BlobHead>> head(auth::Access who, Route route, oci::Digest digest);
   io::Task<Result<registry::BlobContent>> get(auth::Access who, Route route, oci::Digest digest,
                                               registry::BlobPull pull);

@@ -30,7 +30,13 @@ void ManifestPulls::count(const Route& route, const std::string& upstream, std::
 io::Task<Result<registry::ManifestContent>> ManifestPulls::find(Pull pull, oci::Reference reference) {
   HANSA_CO_CHECK(registry::require(pull.who, auth::Action::read, pull.route.local));
   const auto* tag = std::get_if<oci::Tag>(&reference);
-  if (tag == nullptr) co_return co_await by_digest(pull, std::get<oci::Digest>(reference));
+  if (tag == nullptr) {
+    const oci::Digest& digest = std::get<oci::Digest>(reference);
+    // A pusher skips a child of its index, and the child's layers, if this HEAD succeeds. `?ns=` marks a pull.
+    const bool may_skip = !pull.with_body && may_be_pushing(pull.who, pull.route);
+    if (may_skip && pull.who.mirror_hints().registry.empty()) co_return co_await complete_by_digest(pull, digest);
+    co_return co_await by_digest(pull, digest);
+  }
   if (tag->text().starts_with(scoped_tag_prefix)) co_return co_await stored(pull, *tag);
   co_return co_await by_tag(pull, *tag);
 }
@@ -77,6 +83,20 @@ io::Task<ManifestPulls::Found> ManifestPulls::by_digest(const Pull& pull, const 
   }
   HANSA_CO_CHECK(co_await refresher_.refresh(pull.route, digest));
   co_return co_await local_by_digest(pull, digest);
+}
+
+io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pull, const oci::Digest& digest) {
+  Found found = co_await by_digest(pull, digest);
+  if (!found) co_return found;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(const auto complete, view.manifest(pull.route.local, digest));
+    if (complete) co_return found;
+  }
+  const catalog::IncompleteId id{pull.route.local, digest};
+  const auto completed = co_await refresher_.complete(id);
+  if (!completed && completed.error().code == ErrorCode::cancelled) co_return completed.error();
+  co_return co_await stored(pull, digest);
 }
 
 io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Reference reference) {

@@ -27,6 +27,8 @@ class ManifestPulls {
 
   io::Task<Found> by_tag(const Pull& pull, const oci::Tag& tag);
   io::Task<Found> by_digest(const Pull& pull, const oci::Digest& digest);
+  // Works like by_digest(), but waits for the blobs of an incomplete manifest, and finds nothing if they do not arrive.
+  io::Task<Found> complete_by_digest(const Pull& pull, const oci::Digest& digest);
   // These three never ask an upstream.
   io::Task<Found> local_by_tag(const Pull& pull, const oci::Tag& tag);
   io::Task<Found> local_by_digest(const Pull& pull, const oci::Digest& digest);

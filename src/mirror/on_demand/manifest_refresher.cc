@@ -26,12 +26,12 @@ Error not_signed_error(const oci::Digest& digest) {
 }
 
 // Returns true if the upstreams in `later` must not be asked after `failed`. A tag never passes to a later upstream,
-// where the same name may belong to someone else. The upstream of an imported tag is unknown.
+// where the same name may belong to someone else.
 bool ends_search(const catalog::MirrorTag& tag, const Target& failed, const Error& error,
                  std::span<const Target> later) {
-  if (!tag.digest) return false;
-  if (tag.upstream.empty()) return error.code == ErrorCode::unavailable;
-  return tag.upstream == failed.name() && std::ranges::find(later, tag.upstream, &Target::name) == later.end();
+  if (is_outage(error)) return true;
+  return tag.digest && tag.upstream == failed.name() &&
+         std::ranges::find(later, tag.upstream, &Target::name) == later.end();
 }
 
 // The client's request is not at fault if the upstream's content cannot be stored.
@@ -174,7 +174,9 @@ io::Task<void> ManifestRefresher::copy(Route route, oci::Reference reference) {
         image.copy_image(reference, target.upstream->rules.platforms(target.source.repository), true, local_tag);
     const auto outcome = co_await io::with_deadline(target.upstream->settings.sync_timeout, std::move(task));
     if (outcome ? outcome->result != CopyResult::not_signed : outcome.error().code == ErrorCode::cancelled) co_return;
-    if (!outcome) context_.note_failure(target, outcome.error());
+    if (outcome) continue;
+    context_.note_failure(target, outcome.error());
+    if (local_tag && is_outage(outcome.error())) co_return;
   }
 }
 

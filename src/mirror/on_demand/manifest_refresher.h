@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <utility>
 
 #include "mirror/images/completer.h"
 #include "mirror/on_demand/recent_checks.h"
@@ -26,6 +27,7 @@ class ManifestRefresher {
   bool was_checked_recently(const Route& route, const oci::Tag& tag) const;
   // Also succeeds if a client changed the tag in the meantime.
   io::Task<Result<void>> refresh(Route route, oci::Reference reference);
+  io::Task<Result<void>> complete(catalog::IncompleteId id) { return completer_.complete(std::move(id)); }
   // Queues a complete copy of the image, and does not wait for it.
   void copy_in_background(Route route, oci::Reference reference);
 

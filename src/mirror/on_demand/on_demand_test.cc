@@ -38,6 +38,12 @@ class OnDemand : public OnEachPlane {
     const auto got = co_await registry().get_manifest(as("bob"), name(repository), testing::ref(reference));
     answers.push_back(got ? *got->body : code_of(got));
   }
+  io::Task<void> copy_later(std::string tag) {
+    Mirror& mirror = *node(0).mirror;
+    const CopyRequest request{mirror.upstreams()->front(), name("app"), name("app"), testing::ref(tag)};
+    const auto outcome = co_await mirror.copy(request);
+    answers.push_back(code_of(outcome));
+  }
   std::string cached(const std::string& repository, const std::string& tag, const std::string& layer) {
     const std::string body = publish(*hub, repository, {tag}, {layer});
     EXPECT_EQ(pull(repository, tag), body);
@@ -124,11 +130,86 @@ TEST_P(OnDemand, UpstreamsAreAskedInOrderButATagNeverPassesToALaterOne) {
   const std::string second = publish(*quay, "app", {"v1", "v2"}, {"quay"});
   hub->failure = ErrorCode::unavailable;
   EXPECT_EQ(pull("app", "v1"), first);
+  const auto uncached = run(registry().get_manifest(as("bob"), name("app"), ref("v2")));
+  ASSERT_EQ(code_of(uncached), "unavailable");
+  EXPECT_TRUE(uncached.error().message.contains("docker.io"));
+  EXPECT_TRUE(quay->calls.empty());
+  EXPECT_EQ(pull("app", digest(second).text()), second);
+  EXPECT_EQ(pull("app", digest("unknown").text()), "unavailable");
+  hub->failure = ErrorCode::denied;
+  EXPECT_EQ(pull("app", "v1"), first);
   EXPECT_EQ(pull("app", "v2"), second);
   EXPECT_EQ(pull_blob("app", "quay"), "quay");
   EXPECT_EQ(pull("app", "v3"), "not_found");
-  quay->failure = ErrorCode::denied;
-  EXPECT_EQ(pull("app", "v3"), "unavailable");
+}
+
+TEST_P(OnDemand, ABackgroundCopyOfATagEndsAtAnUpstreamThatIsAway) {
+  configure({make_upstream(hub, {.on_demand = true, .on_demand_in_background = true}), make_upstream(quay)});
+  publish(*quay, "app", {"v1"}, {"quay"});
+  hub->failure = ErrorCode::unavailable;
+  EXPECT_EQ(pull("app", "v1"), "not_found");
+  world().run_for(seconds(2));
+  EXPECT_TRUE(!hub->calls.empty() && quay->calls.empty());
+}
+
+TEST_P(OnDemand, ACopyReplacesTheTagOfALaterUpstreamButNotOfAnEarlierOne) {
+  configure({make_upstream(hub, {}), make_upstream(quay, {})});
+  const std::string of_hub = publish(*hub, "app", {"v1"}, {"hub"});
+  publish(*quay, "app", {"v1"}, {"quay"});
+  const CopyRequest from_quay{node(0).mirror->upstreams()->back(), name("app"), name("app"), ref("v1")};
+  EXPECT_EQ(run(node(0).mirror->copy(from_quay)).value().result, CopyResult::copied);
+  EXPECT_EQ(copy("v1").value().result, CopyResult::copied);
+  EXPECT_EQ(run(node(0).mirror->copy(from_quay)).value().result, CopyResult::pushed_tag);
+  EXPECT_EQ(pull("app", "v1"), of_hub);
+}
+
+TEST_P(OnDemand, ALongCopyFetchesAgainWhatWasCollectedMeanwhile) {
+  const std::string amd = publish(*hub, "app", {}, {"amd"});
+  const std::string arm = publish(*hub, "app", {}, {"arm"});
+  hub->add_manifest("app", index_of({{"amd64", amd}, {"arm64", arm}}), {"v1"});
+  hub->piece_delay = seconds(1);
+  spawn(copy_later("v1"));
+  ASSERT_TRUE(completes("app", amd));
+  shared().tick(12);
+  shared().sweep("app");
+  ASSERT_FALSE(is_complete("app", amd));
+  ASSERT_TRUE(eventually([this] { return !answers.empty(); }));
+  EXPECT_EQ(answers, Names{"ok"});
+  EXPECT_TRUE(is_complete("app", amd) && is_complete("app", arm));
+}
+
+TEST_P(OnDemand, APushersHeadOfADigestSucceedsOnlyForACompleteManifest) {
+  const std::string body = stuck();
+  const auto head = [&](const std::string& user, const std::string& ns) {
+    return code_of(run(registry().head_manifest(as(user, {ns, ""}), name("app"), digest(body))));
+  };
+  EXPECT_EQ(head("bob", ""), "ok");
+  EXPECT_EQ(head("alice", "docker.io"), "ok");
+  EXPECT_EQ(head("alice", ""), "not_found");
+  hub->add_blob("app", "late");
+  EXPECT_EQ(head("alice", ""), "ok");
+  EXPECT_TRUE(is_complete("app", body));
+}
+
+TEST_P(OnDemand, APushedSignatureOutlivesItsMirroredSubject) {
+  const std::string untagged = cached("app", "v1", "one");
+  const std::string evicted = cached("app", "v2", "two");
+  ASSERT_TRUE(push_blob("app", "mine"));
+  Names signatures;
+  for (const std::string& subject : {untagged, evicted}) {
+    signatures.push_back(image("{}", {"mine"}, signature_of(subject)));
+    ASSERT_TRUE(push_manifest("app", digest(signatures.back()).text(), signatures.back()));
+  }
+  const std::string theirs = publish(*hub, "app", {}, {"theirs"}, signature_of(untagged));
+  ASSERT_EQ(referrers(untagged).value().referrers.size(), 2U);
+  cached("app", "v1", "three");
+  ASSERT_EQ(evict(evicted), "ok");
+  for (int round = 0; round < 4; ++round) {
+    shared().tick(12);
+    shared().sweep("app");
+  }
+  EXPECT_FALSE(is_complete("app", untagged) || is_complete("app", theirs));
+  for (const std::string& signature : signatures) EXPECT_TRUE(is_complete("app", signature));
 }
 
 TEST_P(OnDemand, NsKeepsTheImagesOfTwoUpstreamsApart) {

@@ -112,6 +112,11 @@ std::optional<Route> find_route(const Upstreams& upstreams, const oci::Repositor
   return route;
 }
 
+// Some clients send their credentials only when they are challenged. Another mirror never pushes.
+bool may_be_pushing(const auth::Access& who, const Route& route) {
+  return (who.may_push(route.local) || who.identity().anonymous()) && who.mirror_hints().via.empty();
+}
+
 Result<LocalTag> locate_tag(catalog::Snapshot& view, const Route& route, const oci::Tag& tag) {
   HANSA_TRY(catalog::MirrorTag plain, catalog::mirror_tag(view, route.local, tag));
   const bool ours = plain.upstream.empty() ? route.selects_first : route.selected.contains(plain.upstream);
@@ -126,15 +131,18 @@ Result<LocalTag> locate_tag(catalog::Snapshot& view, const Route& route, const o
   return scoped;
 }
 
+bool is_outage(const Error& error) {
+  return error.code != ErrorCode::not_found && error.code != ErrorCode::denied;
+}
+
 void Failures::add(const Target& target, const Error& error) {
-  missing_ = missing_ || error.code == ErrorCode::not_found;
-  outage_ = outage_ || (error.code != ErrorCode::not_found && error.code != ErrorCode::denied);
+  outage_ = outage_ || is_outage(error);
   details_ += (details_.empty() ? ": " : "; ") + (error.message.contains(target.name()) ? "" : target.name() + ": ") +
               error.message;
 }
 
 Error Failures::for_client(Subject subject, const std::string& what) const {
-  if (missing_ || !outage_) return make_error(ErrorCode::not_found, subject, what + " was not found" + details_);
+  if (!outage_) return make_error(ErrorCode::not_found, subject, what + " was not found" + details_);
   return make_error(ErrorCode::unavailable, subject, what + " is not cached and cannot be fetched" + details_);
 }
 

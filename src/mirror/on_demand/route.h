@@ -35,6 +35,9 @@ struct Route {
 std::optional<Route> find_route(const Upstreams& upstreams, const oci::RepositoryName& requested,
                                 const auth::MirrorHints& hints, const std::string& self);
 
+// Returns true if the caller may skip an upload because of the answer to a HEAD.
+bool may_be_pushing(const auth::Access& who, const Route& route);
+
 struct LocalTag {
   oci::Tag name;
   catalog::MirrorTag state;
@@ -42,16 +45,18 @@ struct LocalTag {
 // Returns the local tag that stands for `tag` on this route.
 Result<LocalTag> locate_tag(catalog::Snapshot& view, const Route& route, const oci::Tag& tag);
 
+// Returns true if the error leaves open whether the upstream has the content.
+bool is_outage(const Error& error);
+
 // Collects the failures of the upstreams that were asked, and chooses the error for the client.
 class Failures {
  public:
   void add(const Target& target, const Error& error);
-  // One upstream's "not found" outranks another's outage, which outranks a refusal. A refusal is reported as not found,
-  // because public registries refuse unknown names, and because the client's own credentials are not at fault.
+  // One upstream's outage outranks another's "not found". A refusal is reported as not found, because public
+  // registries refuse unknown names, and because the client's own credentials are not at fault.
   Error for_client(Subject subject, const std::string& what) const;
 
  private:
-  bool missing_ = false;
   bool outage_ = false;
   std::string details_;
 };

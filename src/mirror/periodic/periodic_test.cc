@@ -70,6 +70,14 @@ TEST_P(PeriodicMirror, UnchangedTagIsNotFetchedAgainButItsNewSignatureArrives) {
   EXPECT_EQ(pull("app", tag), signature);
 }
 
+TEST_P(PeriodicMirror, TagWithAnUnsupportedManifestIsSkipped) {
+  publish(*hub, "app", {"v1"}, {"layer"});
+  const oci::Digest old = hub->add_manifest("app", R"({"schemaVersion":1})", {"old"});
+  hub->repositories["app"].manifests[old].media_type = "application/vnd.docker.distribution.manifest.v1+prettyjws";
+  configure({.poll_interval = 1h, .content = {{.prefix = "app"}}});
+  EXPECT_EQ(finished_round(), (Tally{.repositories = 1, .copied = 1, .skipped = 1, .errors = {}}));
+}
+
 TEST_P(PeriodicMirror, RoundEndsAlthoughANodeIsLost) {
   std::vector<std::string> bodies;
   for (int i = 0; i < 12; ++i) bodies.push_back(publish(*hub, "app" + std::to_string(i), {"v1"}, {std::to_string(i)}));

@@ -123,6 +123,9 @@ io::Task<Result<Tally>> RepositorySync::sync_tag(oci::RepositoryName remote, oci
   }
   if (watch_ != nullptr) ++watch_->progress.tags;
   advance((1 - credited) * weight, 0);
+  if (!outcome && outcome.error().code == ErrorCode::unsupported && outcome.error().subject == Subject::media_type) {
+    co_return unsupported(what, outcome.error());
+  }
   if (!outcome) co_return failure(what, outcome.error());
   co_return success(what, *outcome);
 }
@@ -138,13 +141,26 @@ Tally RepositorySync::success(const std::string& what, const CopyOutcome& outcom
   } else {
     tally.skipped = 1;
     const bool pushed = outcome.result == CopyResult::pushed_tag;
-    announce("skipped " + what + (pushed ? ": a client pushed this tag here" : ": it is not signed"));
+    announce("skipped " + what +
+             (pushed ? ": a client pushed this tag here, or an earlier upstream has it" : ": it is not signed"));
   }
   counters_.update(upstream_->client->name(), [&](Counters& counters) {
     counters.copied_tags += tally.copied;
     counters.unchanged_tags += tally.unchanged;
     counters.skipped_tags += tally.skipped;
   });
+  return tally;
+}
+
+// Old repositories keep their tags of Docker's schema 1 for ever, so these must not make every round fail.
+Tally RepositorySync::unsupported(const std::string& what, const Error& error) {
+  const std::string line = printable_line(what + ": " + error.message);
+  ports_.log.info("skipped a tag with an unsupported manifest",
+                  {{"upstream", upstream_->client->name()}, {"error", line}});
+  announce("skipped " + line);
+  counters_.update(upstream_->client->name(), [](Counters& counters) { ++counters.skipped_tags; });
+  Tally tally;
+  tally.skipped = 1;
   return tally;
 }
 

@@ -54,6 +54,7 @@ class RepositorySync {
 
  private:
   Tally success(const std::string& what, const CopyOutcome& outcome);
+  Tally unsupported(const std::string& what, const Error& error);
   void advance(double fraction, std::uint64_t bytes);
   void announce(const std::string& line);
 
