@@ -133,6 +133,9 @@ upstream::Settings read_connection(const SyncObject& in) {
   if (const auto retries = in.count("maxRetries", 0)) out.max_retries = static_cast<int>(*retries);
   out.retry_delay = in.duration("retryDelay").value_or(out.retry_delay);
   out.max_retry_delay = in.duration("maxRetryDelay");
+  if (out.max_retry_delay.value_or(out.retry_delay) < out.retry_delay) {
+    in.error("maxRetryDelay", "must not be less than retryDelay, which is " + format_duration(out.retry_delay));
+  }
   out.response_header_timeout = in.timeout("responseHeaderTimeout", out.response_header_timeout);
   out.sync_timeout = in.timeout("syncTimeout", out.sync_timeout);
   if (const auto limit = in.count("reqConcurrent", 1)) out.concurrent_requests = static_cast<std::size_t>(*limit);

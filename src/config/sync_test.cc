@@ -92,7 +92,7 @@ TEST(SyncConfig, AnErrorNamesItsKey) {
       {R"("namespaces":["https://docker.io"])", "namespaces: "},
       {R"("credentialHelper":"acr")", "credentialHelper: "},
       {R"("credentialHelper":"oauth2")", "oauth2CredentialHelper"},
-      {R"("platforms":["a/b/c/d"])", "platforms: "},
+      {R"("platforms":["linux/amd 64"])", "platforms: "},
       {R"("content":[{"prefix":"a"},{"prefix":"b","tags":{"regex":"("}}])", "content[1].tags.regex: "}};
   for (const auto& [keys, named] : cases) {
     const auto config = parse_upstream("," + keys);

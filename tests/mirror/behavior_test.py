@@ -95,6 +95,12 @@ class OnDemand:
         for name, digest in [('other.example', second), (mt.host_of(self.proxy.url), first), (other.name, second)]:
             self.assertEqual(mt.pull(self.one.url, self.repository, 'v1', f'?ns={name}'), digest, name)
 
+    def test_ns_works_together_with_a_destination(self):
+        digest, _ = self.origin.push_image(self.repository, 'v1')
+        self.mirror.configure(self.entry(namespaces=['quay.io'], content=[{'prefix': '**', 'destination': '/quay'}]))
+        for name in (self.repository, f'quay/{self.repository}'):
+            self.assertEqual(mt.pull(self.one.url, name, 'v1', '?ns=quay.io'), digest)
+
     def test_a_broken_download_is_resumed(self):
         digest, (_, layer) = self.origin.push_image(self.repository, 'v1', layers=1, layer_size=LAYER_SIZE)
         self.mirror.configure(self.entry())
