@@ -15,7 +15,7 @@
 
 namespace hansa::mirror {
 
-inline constexpr std::size_t max_shared_calls = 1024;
+inline constexpr std::size_t max_shared_calls = 1024;  // Per group.
 
 class SharedCalls {
  public:
@@ -23,10 +23,13 @@ class SharedCalls {
   explicit SharedCalls(Context& context) : context_(context) {}
 
   // Returns the result of the running call with this key, or else of `call`, which must own what it uses. Fails with
-  // ErrorCode::too_many if max_shared_calls are running.
-  io::Task<Result<void>> run(std::string key, Call call) {
+  // ErrorCode::too_many if max_shared_calls of the group are running. `group` names the upstreams that the call asks,
+  // so that one that hangs cannot use up the limit of the others.
+  io::Task<Result<void>> run(std::string group, std::string key, Call call) {
     auto wait = io::wait_for<Result<void>>([&](Waiter waiter) -> io::Work {
-      if (join(key, waiter)) context_.spawn("mirror call", [this, key, call] { return lead(key, call); });
+      if (join(group, key, waiter)) {
+        context_.spawn("mirror call", [this, group, key, call] { return lead(group, key, call); });
+      }
       return [waiter] { waiter.complete(make_error(ErrorCode::cancelled, "cancelled while asking an upstream")); };
     });
     co_return co_await wait;
@@ -34,30 +37,32 @@ class SharedCalls {
 
  private:
   using Waiter = io::Completion<Result<void>>;
+  using Calls = std::map<std::string, std::vector<Waiter>>;
 
   // Returns true if the caller must start the call.
-  bool join(const std::string& key, const Waiter& waiter) {
+  bool join(const std::string& group, const std::string& key, const Waiter& waiter) {
     const MutexLock guard(mutex_);
-    if (calls_.size() >= max_shared_calls && !calls_.contains(key)) {
+    Calls& calls = groups_[group];
+    if (calls.size() >= max_shared_calls && !calls.contains(key)) {
       waiter.complete(make_error(ErrorCode::too_many, "too many requests are waiting for upstreams; try again later"));
       return false;
     }
-    const auto [entry, is_new] = calls_.try_emplace(key);
+    const auto [entry, is_new] = calls.try_emplace(key);
     std::erase_if(entry->second, [](const Waiter& other) { return other.is_done(); });
     entry->second.push_back(waiter);
     return is_new;
   }
 
-  io::Task<void> lead(std::string key, Call call) {
+  io::Task<void> lead(std::string group, std::string key, Call call) {
     const Result<void> result = co_await call();
     const MutexLock guard(mutex_);
-    const auto entry = calls_.extract(key);
+    const auto entry = groups_[group].extract(key);
     for (const Waiter& waiter : entry.mapped()) waiter.complete(result);
   }
 
   Context& context_;
   Mutex mutex_;
-  std::map<std::string, std::vector<Waiter>> calls_ HANSA_GUARDED_BY(mutex_);
+  std::map<std::string, Calls> groups_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::mirror

@@ -1,4 +1,5 @@
-// WorkQueue runs background jobs in order, a few at a time.
+// WorkQueue runs background jobs in order, a few at a time. Each group has its own queue and limits, so that the jobs
+// of an upstream that hangs do not delay those of another.
 //
 // Thread safety: may be used from any executor.
 #pragma once
@@ -6,6 +7,7 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,46 +25,51 @@ class WorkQueue {
   using Job = std::function<io::Task<void>()>;
   explicit WorkQueue(Context& context) : context_(context) {}
 
-  // Does nothing if a job with this key is queued or running, or if the queue is full.
-  void add(std::string key, Job job) {
+  // Does nothing if a job with this key is queued or running, or if the queue of the group is full.
+  void add(const std::string& group, std::string key, Job job) {
     {
       const MutexLock guard(mutex_);
-      if (queue_.size() >= max_queued_jobs || !keys_.insert(key).second) return;
-      queue_.emplace_back(std::move(key), std::move(job));
-      if (workers_ == max_running_jobs) return;
-      ++workers_;
+      Group& state = groups_[group];
+      if (state.queue.size() >= max_queued_jobs || !keys_.insert(key).second) return;
+      state.queue.emplace_back(std::move(key), std::move(job));
+      if (state.workers == max_running_jobs) return;
+      ++state.workers;
     }
-    context_.spawn("mirror job", [this] { return work(); });
+    context_.spawn("mirror job", [this, group] { return work(group); });
   }
 
  private:
   using Entry = std::pair<std::string, Job>;
+  struct Group {
+    std::deque<Entry> queue;
+    std::size_t workers = 0;
+  };
 
-  io::Task<void> work() {
+  io::Task<void> work(std::string group) {
     const io::TaskContext& task = co_await io::current_context();
     std::optional<Entry> entry;
-    while ((entry = next(entry))) {
+    while ((entry = next(group, entry))) {
       if (!task.cancelled()) co_await entry->second();
     }
   }
 
-  std::optional<Entry> next(const std::optional<Entry>& finished) {
+  std::optional<Entry> next(const std::string& group, const std::optional<Entry>& finished) {
     const MutexLock guard(mutex_);
     if (finished) keys_.erase(finished->first);
-    if (queue_.empty()) {
-      --workers_;
+    Group& state = groups_[group];
+    if (state.queue.empty()) {
+      --state.workers;
       return std::nullopt;
     }
-    Entry entry = std::move(queue_.front());
-    queue_.pop_front();
+    Entry entry = std::move(state.queue.front());
+    state.queue.pop_front();
     return entry;
   }
 
   Context& context_;
   Mutex mutex_;
-  std::deque<Entry> queue_ HANSA_GUARDED_BY(mutex_);
+  std::map<std::string, Group> groups_ HANSA_GUARDED_BY(mutex_);
   std::set<std::string> keys_ HANSA_GUARDED_BY(mutex_);
-  std::size_t workers_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace hansa::mirror

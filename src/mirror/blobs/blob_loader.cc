@@ -1,5 +1,6 @@
 #include "mirror/blobs/blob_loader.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -10,7 +11,10 @@
 namespace hansa::mirror {
 namespace {
 
-constexpr std::size_t max_downloads = 256;  // Each has a buffer of blob::transfer_buffer_size.
+constexpr std::size_t max_downloads = 256;  // Per upstream and pool. Each has a buffer of blob::transfer_buffer_size.
+// A node holds its permit while it waits for an earlier member, which needs a permit too. To rule out a cycle, the
+// owner, its successor and the other members take theirs from separate pools.
+constexpr std::size_t download_pools = 3;
 constexpr io::Duration download_stall_timeout = std::chrono::seconds(45);
 constexpr std::size_t staged_id_bytes = 16;
 
@@ -44,7 +48,9 @@ io::Task<Result<bool>> is_stored(const Ports& ports, const BlobRequest& request)
 
 // Succeeds if the upstream repository says that it has the blob.
 io::Task<Result<void>> confirm_at_upstream(const BlobRequest& request) {
-  HANSA_CO_CHECK(co_await request.target.client().head_blob(request.target.source, request.digest));
+  upstream::Source source = request.target.source;
+  source.background = false;  // A client may join at any time.
+  HANSA_CO_CHECK(co_await request.target.client().head_blob(std::move(source), request.digest));
   co_return Result<void>{};
 }
 
@@ -84,14 +90,14 @@ io::Task<Result<registry::StoredBlob>> fill_staged(registry::BlobPlane& plane, r
 }  // namespace
 
 BlobLoader::BlobLoader(Context& context, const Owners& owners)
-    : context_(context),
-      owners_(owners),
-      fetcher_(context.ports.plane.fetch_store(), download_stall_timeout),
-      downloads_("downloading blobs from upstreams", max_downloads) {}
+    : context_(context), owners_(owners), fetcher_(context.ports.plane.fetch_store(), download_stall_timeout) {}
 
 std::unique_ptr<UpstreamOrigin> BlobLoader::make_origin(const Attempt& attempt, std::vector<io::NodeId> owners) {
   std::shared_ptr<const std::atomic<bool>> urgent(attempt.arrival, &attempt.arrival->urgent);
-  return std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, owners_, downloads_}, attempt.request,
+  const std::pair pool(attempt.request.target.name(), std::min(owners.size(), download_pools - 1));
+  io::Semaphore& permits =
+      downloads_.try_emplace(pool, "downloading blobs from an upstream", max_downloads).first->second;
+  return std::make_unique<UpstreamOrigin>(UpstreamOrigin::Dependencies{context_, owners_, permits}, attempt.request,
                                           std::move(owners), std::move(urgent), attempt.report);
 }
 

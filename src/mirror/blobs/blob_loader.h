@@ -7,9 +7,12 @@
 // Thread safety: load() must run on the executor of the scope that was given to run().
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
+#include <utility>
 
 #include "blob/fetch/fetcher.h"
 #include "mirror/blobs/arrival.h"
@@ -43,7 +46,7 @@ class BlobLoader {
   Context& context_;
   const Owners& owners_;
   blob::Fetcher fetcher_;
-  io::Semaphore downloads_;
+  std::map<std::pair<std::string, std::size_t>, io::Semaphore> downloads_;  // By upstream name and pool.
   std::map<blob::FetchKey, int> unlinked_;  // Verified downloads whose link is being committed, with their number.
 };
 

@@ -9,7 +9,7 @@
 namespace hansa::mirror {
 namespace {
 
-constexpr std::size_t max_arrivals = 4096;
+constexpr std::size_t max_arrivals = 4096;  // Per upstream.
 // A download that another mirror joins may itself be waiting for that mirror. After this time without a first byte, the
 // request gets a download of its own, whose Via reveals the loop.
 constexpr io::Duration loop_suspicion = std::chrono::seconds(15);
@@ -27,12 +27,16 @@ std::string arrival_key(const BlobRequest& request) {
 Result<std::shared_ptr<Arrival>> MirroredBlobs::join(const BlobRequest& request) {
   const std::string key = arrival_key(request);
   const MutexLock guard(mutex_);
-  if (arrivals_.size() >= max_arrivals && !arrivals_.contains(key)) {
+  std::size_t& count = counts_[request.target.name()];
+  if (count >= max_arrivals && !arrivals_.contains(key)) {
     return make_error(ErrorCode::too_many, Subject::blob, "too many blobs are being mirrored; try again later");
   }
   std::shared_ptr<Arrival>& arrival = arrivals_[key];
   const bool is_new = arrival == nullptr;
-  if (is_new) arrival = std::make_shared<Arrival>();
+  if (is_new) {
+    arrival = std::make_shared<Arrival>();
+    ++count;
+  }
   if (!request.target.source.background) arrival->urgent = true;
   if (is_new) context_.spawn("mirror blob", [this, request, arrival] { return load(request, arrival); });
   return arrival;
@@ -47,6 +51,7 @@ io::Task<void> MirroredBlobs::load(BlobRequest request, std::shared_ptr<Arrival>
   const Result<void> result = co_await loader_.load(request, arrival);
   const MutexLock guard(mutex_);
   arrivals_.erase(arrival_key(request));
+  --counts_[request.target.name()];
   arrival->set_ended(result);
 }
 

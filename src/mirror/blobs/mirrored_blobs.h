@@ -8,6 +8,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <map>
 #include <memory>
 #include <string>
@@ -51,6 +52,7 @@ class MirroredBlobs {
   std::atomic<bool> stopped_ = false;
   mutable Mutex mutex_;
   std::map<std::string, std::shared_ptr<Arrival>> arrivals_ HANSA_GUARDED_BY(mutex_);
+  std::map<std::string, std::size_t> counts_ HANSA_GUARDED_BY(mutex_);  // Of arrivals, by upstream name.
 };
 
 }  // namespace hansa::mirror

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "io/stall_timeout.h"
 #include "io/wait.h"
 
 namespace hansa::mirror {
@@ -11,6 +12,9 @@ constexpr io::Duration download_queue_timeout = std::chrono::minutes(10);
 constexpr int max_owner_failures = 2;     // In a row without progress, before the next member is asked.
 constexpr int max_upstream_failures = 4;  // In a row without progress.
 constexpr io::Duration resume_delay = std::chrono::milliseconds(250);  // Grows with each failure.
+// A background request may be waiting for a slot or for a retryDelay of minutes. After a client has joined, it has
+// between one and two of these intervals to get its answer, and is then repeated in the foreground.
+constexpr io::Duration urgency_check_interval = std::chrono::milliseconds(500);
 
 // Counts the bytes of a download, and enforces its size and its deadline.
 class UpstreamBody final : public io::ByteSource {
@@ -69,9 +73,26 @@ Result<void> UpstreamOrigin::accept_size(std::uint64_t size) {
 
 io::Task<Result<blob::Transfer>> UpstreamOrigin::open(blob::FetchStatus status) {
   if (began_ && status.offset == request_.size) co_return blob::Transfer{.size = status.offset, .body = nullptr};
-  request_.target.source.background = !*urgent_;
+  if (!*urgent_) {
+    request_.target.source.background = true;
+    auto opened = co_await open_until_urgent(status.offset);
+    if (opened || opened.error().code != ErrorCode::timeout || !*urgent_) co_return opened;
+  }
+  request_.target.source.background = false;
+  co_return co_await open_first_source(status.offset);
+}
+
+io::Task<Result<blob::Transfer>> UpstreamOrigin::open_until_urgent(std::uint64_t offset) {
+  std::uint64_t checks = 0;
+  bool was_urgent = false;
+  io::StallLimit limit = [] { return urgency_check_interval; };
+  io::ProgressCounter progress = [&] { return std::exchange(was_urgent, urgent_->load()) ? checks : ++checks; };
+  co_return co_await io::with_stall_timeout(std::move(limit), std::move(progress), open_first_source(offset));
+}
+
+io::Task<Result<blob::Transfer>> UpstreamOrigin::open_first_source(std::uint64_t offset) {
   for (; !owners_.empty(); owners_.erase(owners_.begin())) {
-    auto answer = co_await deps_.owners.open(owners_.front(), request_, status.offset);
+    auto answer = co_await deps_.owners.open(owners_.front(), request_, offset);
     if (!answer && answer.error().code == ErrorCode::cancelled) co_return answer.error();
     if (!answer) {
       deps_.context.ports.log.warn(
@@ -85,7 +106,7 @@ io::Task<Result<blob::Transfer>> UpstreamOrigin::open(blob::FetchStatus status) 
     co_return *std::move(answer);
   }
   report_->from_owner = false;
-  co_return co_await open_upstream(status.offset);
+  co_return co_await open_upstream(offset);
 }
 
 io::Task<Result<blob::Transfer>> UpstreamOrigin::open_upstream(std::uint64_t offset) {

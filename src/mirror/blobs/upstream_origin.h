@@ -38,6 +38,9 @@ class UpstreamOrigin final : public blob::BlobOrigin {
   io::Task<Result<void>> recover(Error error, blob::FetchStatus status) override;
 
  private:
+  // Fails with ErrorCode::timeout if a client joins and no answer follows soon.
+  io::Task<Result<blob::Transfer>> open_until_urgent(std::uint64_t offset);
+  io::Task<Result<blob::Transfer>> open_first_source(std::uint64_t offset);
   io::Task<Result<blob::Transfer>> open_upstream(std::uint64_t offset);
   Result<void> accept_size(std::uint64_t size);
   Error give_up(Error error);

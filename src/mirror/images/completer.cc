@@ -38,7 +38,11 @@ io::Task<Result<void>> Completer::scan() {
       HANSA_CO_TRY(ids, catalog::list_incomplete(view, after, incomplete_page));
     }
     for (const catalog::IncompleteId& id : ids) {
-      if (is_due(key_of(id)) && owners_.before_self(id.digest).empty()) request(id);
+      if (!is_due(key_of(id)) || !owners_.before_self(id.digest).empty()) continue;
+      HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+      const auto stored = catalog::incomplete_manifest(view, id.repository, id.digest);
+      // The attempt reports a record that cannot be read.
+      request(stored && *stored ? (*stored)->record.upstream : std::string(), id);
     }
     if (ids.size() < incomplete_page) co_return Result<void>{};
     after = ids.back();
@@ -52,8 +56,8 @@ bool Completer::is_due(const std::string& key) {
   return entry == backoffs_.end() || entry->second.until <= context_.ports.clock.monotonic();
 }
 
-void Completer::request(catalog::IncompleteId id) {
-  queue_.add(key_of(id), [this, id] { return attempt(id); });
+void Completer::request(const std::string& upstream, catalog::IncompleteId id) {
+  queue_.add(upstream, key_of(id), [this, id] { return attempt(id); });
 }
 
 io::Task<void> Completer::attempt(catalog::IncompleteId id) {

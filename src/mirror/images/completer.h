@@ -22,7 +22,7 @@ class Completer {
 
   // Scans the records until it is cancelled.
   io::Task<void> run();
-  void request(catalog::IncompleteId id);
+  void request(const std::string& upstream, catalog::IncompleteId id);
   // Makes one attempt without waiting in the queue. Only the catalog tells whether the manifest is stored afterwards.
   io::Task<Result<void>> complete(catalog::IncompleteId id);
 

@@ -34,6 +34,14 @@ Result<void> require_incomplete(const catalog::Planning& planning, const catalog
   return make_error(ErrorCode::precondition, Subject::manifest, "the manifest has been completed or deleted");
 }
 
+Result<void> require_record_space(const catalog::Planning& planning, const catalog::MirrorChange& change) {
+  HANSA_TRY(const auto mod, planning.view.mod_of(catalog::keys::incomplete(change.repository, change.digest)));
+  if (mod != 0) return {};
+  HANSA_TRY(const auto rows, planning.view.range(catalog::keys::incomplete_prefix, {}, max_incomplete_in_total));
+  if (rows.size() < max_incomplete_in_total) return {};
+  return make_error(ErrorCode::too_many, Subject::manifest, "too many manifests are waiting for their blobs");
+}
+
 }  // namespace
 
 io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_type, std::string body) {
@@ -53,9 +61,19 @@ io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_
 io::Task<Result<Document>> MirroredManifests::fetch(Target target, oci::Reference reference) {
   HANSA_CO_TRY(auto fetched, co_await target.client().get_manifest(target.source, reference));
   context_.count(target.name(), &Counters::fetched_bytes, fetched.body.size());
+  ByteBudget::Reservation reservation;
+  if (fetched.body.size() > catalog::max_incomplete_body) {
+    reservation = held_.reserve(target.name(), fetched.body.size());
+    if (!reservation) {
+      co_return make_error(ErrorCode::too_many, Subject::manifest,
+                           "too many large manifests of " + target.name() + " are being mirrored; try again later");
+    }
+  }
   const auto* wanted = std::get_if<oci::Digest>(&reference);
-  co_return co_await parse_document(wanted != nullptr ? *wanted : fetched.digest, std::move(fetched.media_type),
-                                    std::move(fetched.body));
+  HANSA_CO_TRY(auto document, co_await parse_document(wanted != nullptr ? *wanted : fetched.digest,
+                                                      std::move(fetched.media_type), std::move(fetched.body)));
+  document.reservation = std::move(reservation);
+  co_return document;
 }
 
 io::Task<Result<std::optional<Document>>> MirroredManifests::find_incomplete(oci::RepositoryName repository,
@@ -94,7 +112,8 @@ io::Task<Result<bool>> MirroredManifests::add_incomplete(const Target& target, c
   HANSA_CO_TRY(const auto missing, missing_blobs(target, document));
   if (missing.empty()) co_return false;
   const catalog::MirrorChange change{target.local, document.digest, target.name(), claim};
-  catalog::Planner plan = [change, document](const catalog::Planning& planning) {
+  catalog::Planner plan = [change, document](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    HANSA_CHECK(require_record_space(planning, change));
     return plan_add_incomplete(planning, change, document.manifest->media_type, *document.body);
   };
   const auto added = co_await context_.ports.catalog.submit(std::move(plan));

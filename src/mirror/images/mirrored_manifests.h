@@ -6,6 +6,7 @@
 // Thread safety: may be used from any executor.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -15,14 +16,21 @@
 
 #include "catalog/plan/plan_mirror.h"
 #include "mirror/blobs/mirrored_blobs.h"
+#include "mirror/images/byte_budget.h"
 
 namespace hansa::mirror {
+
+// Per upstream, for fetched manifests that are too large for an incomplete record and so wait in memory.
+inline constexpr std::size_t max_held_manifest_bytes = 16 * MiB;
+// In all repositories. Concurrent commits may exceed it slightly.
+inline constexpr std::size_t max_incomplete_in_total = 1024;
 
 // A manifest whose body matches its digest.
 struct Document {
   oci::Digest digest;
   std::shared_ptr<const std::string> body;
   std::shared_ptr<const oci::Manifest> manifest;
+  ByteBudget::Reservation reservation = nullptr;
 };
 io::Task<Result<Document>> parse_document(oci::Digest digest, std::string media_type, std::string body);
 
@@ -33,6 +41,7 @@ class MirroredManifests {
 
   MirroredManifests(Context& context, MirroredBlobs& blobs) : context_(context), blobs_(blobs) {}
 
+  // Fails with ErrorCode::too_many if the documents of the upstream would exceed max_held_manifest_bytes.
   io::Task<Result<Document>> fetch(Target target, oci::Reference reference);
   // Returns the manifest from the repository's incomplete record, or nullopt if there is none.
   io::Task<Result<std::optional<Document>>> find_incomplete(oci::RepositoryName repository, oci::Digest digest);
@@ -56,6 +65,7 @@ class MirroredManifests {
 
   Context& context_;
   MirroredBlobs& blobs_;
+  ByteBudget held_{max_held_manifest_bytes};
 };
 
 }  // namespace hansa::mirror

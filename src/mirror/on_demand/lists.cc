@@ -64,7 +64,7 @@ io::Task<Result<registry::NameList>> Lists::tags(auth::Access who, Route route, 
   if ((!local && local.error().code != ErrorCode::not_found) || route.background) co_return local;
   Names remote = page.after.empty() ? nullptr : remembered_tags(route);
   if (!remote) {
-    auto fetch = calls_.run("tags " + route.key(), [this, route] { return fetch_tags(route); });
+    auto fetch = calls_.run(route.group(), "tags " + route.key(), [this, route] { return fetch_tags(route); });
     const auto fetched = co_await (local ? io::with_deadline(max_list_wait, std::move(fetch)) : std::move(fetch));
     if (!fetched && (!local || fetched.error().code == ErrorCode::cancelled)) co_return fetched.error();
     if (fetched) remote = remembered_tags(route);
@@ -125,10 +125,11 @@ io::Task<Result<registry::ReferrerList>> Lists::referrers(auth::Access who, Rout
   const bool ask = state != SubjectState::pushed && page.after.empty() && !checks_.contains(key);
   Result<void> copied;
   if (ask && route.background) {
-    copies_.add(key, [this, route, subject, key] { return copy_referrers_unawaited(route, subject, key); });
+    copies_.add(route.group(), key,
+                [this, route, subject, key] { return copy_referrers_unawaited(route, subject, key); });
   } else if (ask) {
-    auto copy =
-        calls_.run(key, [this, route, subject, types, key] { return copy_referrers(route, subject, types, key); });
+    auto copy = calls_.run(route.group(), key,
+                           [this, route, subject, types, key] { return copy_referrers(route, subject, types, key); });
     copied = co_await io::with_deadline(max_list_wait, std::move(copy));
   }
   HANSA_CO_TRY(auto list, co_await context_.ports.registry.list_referrers(who, route.local, subject, types, page));

@@ -54,10 +54,12 @@ bool ManifestRefresher::was_checked_recently(const Route& route, const oci::Tag&
 
 io::Task<Result<void>> ManifestRefresher::refresh(Route route, oci::Reference reference) {
   std::string key = refresh_key(route, reference);
-  return calls_.run(std::move(key), [this, route = std::move(route), reference = std::move(reference)] {
-    const auto* tag = std::get_if<oci::Tag>(&reference);
-    return tag != nullptr ? refresh_tag(route, *tag) : fetch_digest(route, std::get<oci::Digest>(reference));
-  });
+  std::string group = route.group();
+  return calls_.run(
+      std::move(group), std::move(key), [this, route = std::move(route), reference = std::move(reference)] {
+        const auto* tag = std::get_if<oci::Tag>(&reference);
+        return tag != nullptr ? refresh_tag(route, *tag) : fetch_digest(route, std::get<oci::Digest>(reference));
+      });
 }
 
 // A conflict does not show that the tag is current: the view may have been outdated, or the previous image may just
@@ -132,7 +134,7 @@ io::Task<Result<void>> ManifestRefresher::admit(const Target& target, Document d
   auto admission = manifests_.admit(target, std::move(document), std::move(claim));
   HANSA_CO_TRY(const bool incomplete,
                co_await io::with_deadline(target.upstream->settings.sync_timeout, std::move(admission)));
-  if (incomplete) completer_.request(id);
+  if (incomplete) completer_.request(target.name(), id);
   co_return Result<void>{};
 }
 
@@ -157,7 +159,8 @@ io::Task<Result<void>> ManifestRefresher::fetch_digest(Route route, oci::Digest 
 
 void ManifestRefresher::copy_in_background(Route route, oci::Reference reference) {
   std::string key = refresh_key(route, reference);
-  copies_.add(std::move(key), [this, route = std::move(route), reference] { return copy(route, reference); });
+  const std::string group = route.group();
+  copies_.add(group, std::move(key), [this, route = std::move(route), reference] { return copy(route, reference); });
 }
 
 io::Task<void> ManifestRefresher::copy(Route route, oci::Reference reference) {

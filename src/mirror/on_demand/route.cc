@@ -82,6 +82,12 @@ std::string Route::key() const {
   return targets.empty() ? text : text + joined(targets.front().source.via);
 }
 
+std::string Route::group() const {
+  std::string names;
+  for (const Target& target : targets) names += target.name() + " ";
+  return names;
+}
+
 std::optional<Route> find_route(const Upstreams& upstreams, const oci::RepositoryName& requested,
                                 const auth::MirrorHints& hints, const std::string& self) {
   const std::string registry = canonical_registry(hints.registry);

@@ -28,6 +28,8 @@ struct Route {
 
   // Returns a key that is equal for requests that would ask the same upstreams in the same way.
   std::string key() const;
+  // Returns the names of the upstreams. Requests with the same group share the limits on running work.
+  std::string group() const;
 };
 
 // Returns nullopt if the request must be answered from local content alone: no on-demand upstream mirrors the

@@ -52,13 +52,14 @@ class MemoryUpstream final : public upstream::Client {
   }
 
   std::map<std::string, Repository> repositories;
-  std::optional<ErrorCode> failure;  // Every request and every read fails with this code.
-  io::Duration latency = {};         // Of each request. The answer reflects the state before the delay.
-  io::Duration piece_delay = {};     // Before each piece of a blob.
-  std::set<std::uint64_t> break_at;  // A download breaks, once, when it has reached one of these offsets.
-  bool states_size = true;           // Whether open_blob() states the size.
-  std::map<std::string, int> calls;  // By the name of the method.
-  std::uint64_t sent_bytes = 0;      // Of blobs.
+  std::optional<ErrorCode> failure;    // Every request and every read fails with this code.
+  io::Duration latency = {};           // Of each request. The answer reflects the state before the delay.
+  io::Duration background_delay = {};  // Before open_blob() if no client waits, like a long retryDelay.
+  io::Duration piece_delay = {};       // Before each piece of a blob.
+  std::set<std::uint64_t> break_at;    // A download breaks, once, when it has reached one of these offsets.
+  bool states_size = true;             // Whether open_blob() states the size.
+  std::map<std::string, int> calls;    // By the name of the method.
+  std::uint64_t sent_bytes = 0;        // Of blobs.
   upstream::Via last_via;
 
   const std::string& name() const override { return name_; }
@@ -80,6 +81,9 @@ class MemoryUpstream final : public upstream::Client {
   }
   io::Task<Result<upstream::BlobDownload>> open_blob(upstream::Source source, oci::Digest digest,
                                                      std::uint64_t offset) override {
+    if (source.background && background_delay > io::Duration::zero()) {
+      HANSA_CO_CHECK(co_await io::sleep_for(background_delay));
+    }
     HANSA_CO_CHECK(co_await request("open_blob", source.via, at(source).blobs.contains(digest)));
     const std::string& content = at(source).blobs.at(digest);
     upstream::BlobDownload download{std::nullopt, std::make_shared<Body>(*this, content, offset)};

@@ -9,6 +9,7 @@
 #include "http/testing/certificates.h"
 #include "meta/etcd/testing/etcd_server.h"
 #include "upstream/credentials/jws.h"
+#include "upstream/remote/documents.h"
 #include "upstream/remote/failover.h"
 #include "upstream/remote/testing/fixture.h"
 #include "upstream/remote/url.h"
@@ -180,6 +181,26 @@ TEST_F(UpstreamClient, ListsReferrersFromTheApiOrTheTag) {
   EXPECT_EQ(count({status(404)}), 0U);
   script({status(503)});
   EXPECT_EQ(outcome(run(client().list_referrers(source(), {}))), "unavailable");
+}
+
+TEST(UpstreamLimits, ReferrersWithOverlongTypesAreDropped) {
+  const auto count = [](const std::string& member, std::size_t length) {
+    return parse_referrers(R"({"manifests":[{"size":1,"digest":")" + digest_of("a").text() + "\",\"" + member +
+                           "\":\"" + std::string(length, 'a') + "\"}]}")
+        .value()
+        .size();
+  };
+  for (const char* member : {"mediaType", "artifactType"}) {
+    EXPECT_EQ(count(member, 255), 1U);
+    EXPECT_EQ(count(member, 256), 0U);
+  }
+}
+
+TEST(UpstreamLimits, AClientWaitsLongForASlotOnlyToDownloadABlob) {
+  EXPECT_EQ(slot_timeout(3h, RequestKind::manifest, false), 30s);
+  EXPECT_EQ(slot_timeout(3h, RequestKind::lookup, false), 30s);
+  EXPECT_EQ(slot_timeout(3h, RequestKind::blob, false), 3h);
+  EXPECT_EQ(slot_timeout(3h, RequestKind::manifest, true), 3h);
 }
 
 TEST_F(UpstreamClient, RetriesAsOftenAsConfigured) {

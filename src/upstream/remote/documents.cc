@@ -16,6 +16,8 @@ namespace {
 
 // A parsed value takes about 100 bytes, however short its text is.
 constexpr std::ptrdiff_t max_json_values = 1'000'000;
+// RFC 6838, section 4.2. With max_listed_referrers, this bounds the memory of a list.
+constexpr std::size_t max_listed_type_bytes = 255;
 
 Result<nlohmann::json> parse_object(std::string_view body) {
   if (std::ranges::count_if(body, [](char c) { return c == ',' || c == '[' || c == '{'; }) > max_json_values) {
@@ -88,8 +90,11 @@ Result<std::vector<ListedReferrer>> parse_referrers(std::string_view body) {
     const auto digest = oci::Digest::parse(cloud::json_text(entry, "digest"));
     const nlohmann::json& size = cloud::json_member(entry, "size");
     if (!digest || !size.is_number_unsigned()) continue;
-    referrers.push_back({.descriptor = {cloud::json_text(entry, "mediaType"), *digest, size.get<std::uint64_t>()},
-                         .artifact_type = cloud::json_text(entry, "artifactType")});
+    std::string media_type = cloud::json_text(entry, "mediaType");
+    std::string artifact_type = cloud::json_text(entry, "artifactType");
+    if (std::max(media_type.size(), artifact_type.size()) > max_listed_type_bytes) continue;
+    referrers.push_back({.descriptor = {std::move(media_type), *digest, size.get<std::uint64_t>()},
+                         .artifact_type = std::move(artifact_type)});
   }
   return referrers;
 }

@@ -60,6 +60,7 @@ struct Host::Exchange {
   Authenticator::Audience audience;  // Its URL changes with each redirect.
   Authenticator::Grant grant = {};
   io::MonotonicTime began = {};
+  bool had_slot = false;
   bool unreachable = false;
   int status = 0;
   io::Duration retry_after = {};
@@ -103,6 +104,8 @@ io::Task<Attempt> Host::attempt(const Request& request, bool is_retry) {
   if (request.page) exchange.audience.url = request.page->url;
 
   Result<Reply> reply = co_await perform(request, exchange);
+  // A full queue says nothing about the health of the URL, and a client that has waited once must not wait again.
+  if (!exchange.had_slot) co_return Attempt{std::move(reply), io::Duration::max()};
   if (exchange.status == 429) health_.pause(request.kind, exchange.retry_after, ports_.clock.monotonic());
   record(reply, exchange, is_retry);
   co_return Attempt{std::move(reply), exchange.retry_after};
@@ -110,6 +113,7 @@ io::Task<Attempt> Host::attempt(const Request& request, bool is_retry) {
 
 io::Task<Result<Reply>> Host::perform(const Request& request, Exchange& exchange) {
   HANSA_CO_TRY(Throttle::Slot slot, co_await throttle_.enter(request.kind, request.background));
+  exchange.had_slot = true;
   exchange.began = ports_.clock.monotonic();
   Reply reply;
   reply.host = index_;

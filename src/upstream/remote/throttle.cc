@@ -19,6 +19,10 @@ io::Duration request_interval(double per_second) {
 
 }  // namespace
 
+io::Duration slot_timeout(io::Duration sync_timeout, RequestKind kind, bool background) {
+  return background || kind == RequestKind::blob ? sync_timeout : std::min(sync_timeout, max_foreground_slot_wait);
+}
+
 Throttle::Slots::Slots(std::size_t count)
     : all("requests to an upstream registry", count),
       background("background requests to an upstream registry", std::max<std::size_t>(count / 2, 1)) {}
@@ -37,7 +41,7 @@ io::Task<Result<Throttle::Slot>> Throttle::enter(RequestKind kind, bool backgrou
     HANSA_CO_TRY(auto taken, co_await slots.background.take(timeout_));
     share.emplace(std::move(taken));
   }
-  HANSA_CO_TRY(auto permit, co_await slots.all.take(timeout_));
+  HANSA_CO_TRY(auto permit, co_await slots.all.take(slot_timeout(timeout_, kind, background)));
   co_return Slot{std::move(share), std::move(permit)};
 }
 

@@ -4,6 +4,7 @@
 // Thread safety: may be used from any executor.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <optional>
 
@@ -15,6 +16,11 @@
 
 namespace hansa::upstream::remote {
 
+inline constexpr io::Duration max_foreground_slot_wait = std::chrono::seconds(30);
+
+// Returns how long a request may wait for a slot. Healthy downloads hold theirs for minutes, so the next one waits too.
+io::Duration slot_timeout(io::Duration sync_timeout, RequestKind kind, bool background);
+
 class Throttle {
  public:
   struct Slot {
@@ -24,7 +30,7 @@ class Throttle {
 
   Throttle(const io::Clock& clock, const Settings& settings);
 
-  // Waits for a slot, at most for syncTimeout.
+  // Waits for a slot, and fails with ErrorCode::too_many after slot_timeout().
   io::Task<Result<Slot>> enter(RequestKind kind, bool background);
   // Waits until the next request may be sent.
   io::Task<Result<void>> pace();
