@@ -110,8 +110,8 @@ struct ManifestRecord : RecordBase {
   bool details_in_body = false;
   oci::Annotations annotations;
   std::vector<ReferenceItem> references;
-  // True for a referrer that was pushed without a tag while its subject was absent from the repository. Signatures are
-  // sometimes stored in a separate repository.
+  // True for a referrer that does not depend on its subject, because the subject is mirrored, or because the referrer
+  // was pushed without a tag while the subject was absent. Signatures are sometimes stored in a separate repository.
   bool alone = false;
   std::int64_t pushed_ms = 0;
   std::string pushed_by;
