@@ -270,12 +270,13 @@ TEST_F(MaintenanceTest, UptimeAccumulatesAcrossRestarts) {
 }
 
 TEST(TickLengthTest, TickLengthAndFirstWaitAreClamped) {
-  EXPECT_EQ(maintenance::tick_length({.grace = std::chrono::hours(8)}), std::chrono::hours(1));
-  EXPECT_EQ(maintenance::tick_length({.grace = std::chrono::hours(168)}), std::chrono::hours(1));
-  EXPECT_EQ(maintenance::tick_length({.grace = std::chrono::seconds(1)}), maintenance::smallest_grace / 8);
-  EXPECT_EQ(maintenance::first_wait({.grace = std::chrono::hours(1)}, std::chrono::hours(24)), std::chrono::hours(1));
-  EXPECT_EQ(maintenance::first_wait({.grace = std::chrono::hours(16)}, std::chrono::hours(24)), std::chrono::hours(3));
-  EXPECT_EQ(maintenance::first_wait({.grace = std::chrono::hours(1)}, std::chrono::minutes(5)),
+  EXPECT_EQ(maintenance::tick_length({{.grace = std::chrono::hours(8)}}), std::chrono::hours(1));
+  EXPECT_EQ(maintenance::tick_length({{.grace = std::chrono::hours(168)}}), std::chrono::hours(1));
+  EXPECT_EQ(maintenance::tick_length({{.grace = std::chrono::seconds(1)}}), maintenance::smallest_grace / 8);
+  EXPECT_EQ(maintenance::first_wait({{.grace = std::chrono::hours(1)}}, std::chrono::hours(24)), std::chrono::hours(1));
+  EXPECT_EQ(maintenance::first_wait({{.grace = std::chrono::hours(16)}}, std::chrono::hours(24)),
+            std::chrono::hours(3));
+  EXPECT_EQ(maintenance::first_wait({{.grace = std::chrono::hours(1)}}, std::chrono::minutes(5)),
             std::chrono::minutes(5));
 }
 

@@ -1,7 +1,7 @@
 // Tests uploads larger than one buffer on a single node, which are batched and written with direct I/O (ADR 12).
 #include "blob/disk/blob_paths.h"
 #include "node/testing/fixture.h"
-#include "registry/upload/upload_buffers.h"
+#include "registry/plane/upload_buffers.h"
 
 namespace hansa::node::testing {
 namespace {
