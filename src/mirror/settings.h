@@ -20,8 +20,8 @@ struct UpstreamSettings {
   bool on_demand = false;
   // A miss is answered with 404 at once and is copied in the background. A local tag is not checked.
   bool on_demand_in_background = false;
-  io::Duration poll_interval = {};            // Of periodic sync, which needs `content`. Zero turns it off.
-  io::Duration manifest_check_interval = {};  // A tag that this node checked more recently is not checked again.
+  io::Duration poll_interval = {};                   // Of periodic sync, which needs `content`. Zero turns it off.
+  io::Duration manifest_check_interval = {};         // A tag that this node checked more recently is not checked again.
   io::Duration sync_timeout = default_sync_timeout;  // The longest time for the copy of one image.
   bool only_signed = false;
   bool legacy_cosign_tags = true;  // Copy the tags sha256-<hex>.sig, .att and .sbom along with an image.
