@@ -295,6 +295,10 @@ io::Task<void> answer_while_starting(const AdminSocket& socket, std::function<st
 
 Result<void> send_command(const std::string& root, std::string_view command,
                           const std::function<void(std::string_view)>& line) {
+  if (::access(root.c_str(), F_OK) != 0 && errno == ENOENT) {
+    return make_error(ErrorCode::not_found, "no server is running on " + root +
+                                                ", which does not exist; pass the server's configuration file");
+  }
   HANSA_TRY(const Address address, address_in(root));
   const Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (socket.get() < 0) return errno_error(errno, "socket");

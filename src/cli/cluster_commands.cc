@@ -283,6 +283,11 @@ int run_on_bucket(const ClusterArguments& arguments, const config::Config& confi
                            "a cluster on a bucket has no quorum to lose; start new nodes with this file. If its "
                            "commit log is damaged, run hansa cluster restore latest CONFIG"));
   }
+  if (admin::request_answer(server::node_directory(config), "cluster status")) {
+    return fail(make_error(ErrorCode::conflict,
+                           "the node of this configuration is running, and a restore would stop every node of the "
+                           "cluster; stop all nodes first"));
+  }
   const auto clock = io::asio::real_clock();
   const auto log = quiet_log(*clock);
   if (!log) return fail(log.error());

@@ -45,7 +45,7 @@ const std::array<Key, 37> cluster_rows =
      "Maximum rate of background replication in bytes per second; 0 means unlimited"},
     {"cluster.limits.backfillConcurrency", integer, built, "4", "Number of concurrent background transfers, 1 to 64"},
     {"cluster.maxStaleness", duration, built, "1h",
-     "How long pulls are served from local metadata while etcd is unreachable"},
+     "How long pulls are served from local metadata while the metadata store is unreachable"},
     {"cluster.stopDelay", duration, built, "5s", "How long a member keeps serving after SIGTERM while /readyz fails"},
     {"cluster.members", texts, built, "",
      "host:port of all members, as in zot; not needed, and it does not create a cluster"},

@@ -55,6 +55,7 @@ class LostLog(bt.TestCase):
         server = self.server(config=self.store.config())
         image = bt.client(server).push_image('app', 'v1')
         bt.hansa(server, 'cluster', 'checkpoint')
+        self.assertIn('stop all nodes first', bt.hansa(server, 'cluster', 'restore', 'latest', check=False).stderr)
         server.stop(signal.SIGKILL)
         shutil.rmtree(server.root)
         for key in self.store.own('log'):

@@ -74,7 +74,9 @@ io::Task<Result<Tally>> run_repository(const Ports& ports, CounterTable& counter
     }
   }
   if (refusal) co_return sync->failure(target, *refusal);
-  co_return bad_target("\"" + target + "\" is not the name of an upstream, and no content rule maps it");
+  co_return bad_target("\"" + target +
+                       "\" is not the name of an upstream, and no content rule maps it; name a "
+                       "repository as in this registry, including the rule's destination");
 }
 
 }  // namespace
