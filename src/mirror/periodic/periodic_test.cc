@@ -75,7 +75,7 @@ TEST_P(PeriodicMirror, TagWithAnUnsupportedManifestIsSkipped) {
   const oci::Digest old = hub->add_manifest("app", R"({"schemaVersion":1})", {"old"});
   hub->repositories["app"].manifests[old].media_type = "application/vnd.docker.distribution.manifest.v1+prettyjws";
   configure({.poll_interval = 1h, .content = {{.prefix = "app"}}});
-  EXPECT_EQ(finished_round(), (Tally{.repositories = 1, .copied = 1, .skipped = 1, .errors = {}}));
+  EXPECT_EQ(finished_round(), (Tally{.repositories = 1, .copied = 1, .skipped = 1, .fetched_bytes = 7, .errors = {}}));
 }
 
 TEST_P(PeriodicMirror, RoundEndsAlthoughANodeIsLost) {
