@@ -66,6 +66,8 @@ bool permitted(const Call& call, Need need) {
     case Need::push: return call.access.may_push(call.repository);
     case Need::remove: return call.access.may(auth::Action::remove, call.repository);
     case Need::metrics: return call.services.authenticator.may_read_metrics(call.access.identity());
+    case Need::user: return !call.access.identity().anonymous();
+    case Need::admin: return call.access.is_admin();
   }
   return false;
 }
@@ -146,7 +148,7 @@ class Api {
               .services = services_,
               .access = auth::Access({}, deny_all_),
               .repository = {},
-              .parameter = std::string(match.parameter),
+              .parameter = match.parameter,
               .ticket = {}};
     if (route.need == Need::read_or_ticket) call.ticket = request.query.get("ticket").value_or("");
     info.ticket = !call.ticket.empty();

@@ -45,6 +45,10 @@ RouteTable::Pattern RouteTable::compile(std::string_view text) {
       pattern.has_name = true;
       continue;
     }
+    if (segment == "{*}") {
+      pattern.has_rest = true;
+      break;
+    }
     if (segment.starts_with('{')) segment = parameter_placeholder;
     (pattern.has_name ? pattern.tail : pattern.head).push_back(std::move(segment));
   }
@@ -53,6 +57,15 @@ RouteTable::Pattern RouteTable::compile(std::string_view text) {
 
 bool RouteTable::fits(const Pattern& pattern, const std::vector<std::string>& segments, Match& match) {
   const std::size_t fixed = pattern.head.size() + pattern.tail.size();
+  if (pattern.has_rest) {
+    if (segments.size() <= fixed || !std::equal(pattern.head.begin(), pattern.head.end(), segments.begin())) {
+      return false;
+    }
+    match.name.clear();
+    match.parameter = segments[fixed];
+    for (std::size_t i = fixed + 1; i < segments.size(); ++i) match.parameter += '/' + segments[i];
+    return true;
+  }
   if (pattern.has_name ? segments.size() <= fixed : segments.size() != fixed) return false;
   std::string_view parameter;
   const std::size_t tail_start = segments.size() - pattern.tail.size();

@@ -2,10 +2,12 @@
 //
 // A pattern consists of literal segments and parameters in braces, such as "/v2/{name}/manifests/{reference}". {name}
 // matches one or more segments. The segments after it are matched from the end of the path, so a repository name may
-// contain "blobs", "manifests" or "tags". Any other parameter matches exactly one non-empty segment.
+// contain "blobs", "manifests" or "tags". Any other parameter matches exactly one non-empty segment. A last
+// segment {*} matches the rest of the path, which may be empty. The first route that matches wins.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -35,6 +37,8 @@ enum class Need : std::uint8_t {
   push,  // Create or update permission on {name}.
   remove,
   metrics,  // Permission to read the metrics.
+  user,     // Authenticated. An anonymous caller gets 401.
+  admin,    // An administrator (auth::Access::is_admin).
 };
 
 // The arguments of a handler. Valid until the handler returns.
@@ -43,12 +47,13 @@ struct Call {
   const Services& services;
   auth::Access access;
   oci::RepositoryName repository;  // The value of {name}, if the route has it.
-  std::string parameter;           // The value of the route's other parameter, if any.
+  std::string parameter;           // The value of the route's other parameter or of {*}, if any.
   std::string ticket;              // For Need::read_or_ticket. Empty if the request has none.
 };
 
-// A returned error is sent in the specification's JSON format (see api/spec_error.h).
-using RouteHandler = io::Task<Result<http::Response>> (*)(Call& call);
+// A returned error is sent in the specification's JSON format (see api/spec_error.h). A handler may be a closure
+// that holds the services of its feature. It lives as long as the route table and is called from any event loop.
+using RouteHandler = std::function<io::Task<Result<http::Response>>(Call& call)>;
 
 struct Route {
   http::Method method = http::Method::get;
@@ -73,7 +78,7 @@ class RouteTable {
     // If `route` is null, the methods that the path supports. Empty for an unknown path.
     std::vector<http::Method> methods;
     std::vector<std::string_view> name;  // The segments of {name}.
-    std::string_view parameter;
+    std::string parameter;
     bool head_of_get = false;  // A HEAD request that matched the GET route.
 
     bool path_is_known() const { return route != nullptr || !methods.empty(); }
@@ -86,6 +91,7 @@ class RouteTable {
     std::vector<std::string> head;  // The segments before {name}, or all segments if there is no {name}.
     std::vector<std::string> tail;  // The segments after {name}. "{" stands for a parameter.
     bool has_name = false;
+    bool has_rest = false;  // The pattern ends with {*}, which is not part of `head`.
   };
   static Pattern compile(std::string_view text);
   static bool fits(const Pattern& pattern, const std::vector<std::string>& segments, Match& match);

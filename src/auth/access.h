@@ -14,9 +14,15 @@ namespace hansa::auth {
 enum class Action : std::uint8_t { read, create, update, remove, detect_collision };
 std::string_view to_string(Action action);  // Returns zot's name, such as "delete".
 
+// How a caller proved its identity. A token that Hansa issued has the method of the login that it names.
+enum class Method : std::uint8_t { anonymous, htpasswd, ldap, api_key, session, bearer, workload, certificate };
+
 struct Identity {
   std::string user;  // Empty for an anonymous caller.
   std::vector<std::string> groups;
+  Method method = Method::anonymous;
+  std::string credential = {};                          // The public id of the session or API key, if one was used.
+  std::shared_ptr<const std::string> claims = nullptr;  // The claims of a verified token as a JSON object, or null.
   bool anonymous() const { return user.empty(); }
 };
 
@@ -29,6 +35,15 @@ class AccessPolicy {
   virtual bool allows_catalog(const Identity& /*caller*/) const { return true; }
   // Returns true if the caller must not delete a manifest by its digest while it has several tags.
   virtual bool detects_collisions(const Identity& /*caller*/, const oci::RepositoryName&) const { return false; }
+  // Returns the operator's message for a refusal by allows(), or an empty string if there is none.
+  virtual std::string denial_message(const Identity& /*caller*/, Action, const oci::RepositoryName&) const {
+    return {};
+  }
+  // Returns true only if the caller may read every repository, so that a listing need not check each name.
+  virtual bool reads_everything(const Identity& /*caller*/) const { return false; }
+  // Returns a key under which the set of repositories that the caller may read can be cached. Equal keys mean equal
+  // sets, also across policies and reloads. An empty key means that the set must not be cached.
+  virtual std::string read_set_key(const Identity& /*caller*/) const { return {}; }
 };
 
 // Returns the policy used when accessControl is absent, which allows every action.
@@ -46,6 +61,7 @@ class Access {
   Access(Identity caller, std::shared_ptr<const AccessPolicy> policy)
       : identity_(std::move(caller)), policy_(std::move(policy)) {}
   const Identity& identity() const { return identity_; }
+  const std::shared_ptr<const AccessPolicy>& policy() const { return policy_; }
   bool may(Action action, const oci::RepositoryName& repository) const {
     return policy_->allows(identity_, action, repository);
   }
