@@ -137,7 +137,10 @@ class OnDemand:
     def test_metrics_count_hits_misses_and_saved_bytes(self):
         self.origin.push_image(self.repository, 'v1', layers=1, layer_size=LAYER_SIZE)
         self.mirror.configure(self.entry())
-        for node in self.nodes:
+        mt.pull(self.one.url, self.repository, 'v1')
+        # Until the blob is stored, the first client of each node counts as a cause of the download.
+        self.wait_complete('v1')
+        for node in self.nodes[1:]:
             mt.pull(node.url, self.repository, 'v1')
         self.assertGreaterEqual(self.metric('hansa_mirror_misses_total', kind='manifest'), 1)
         self.assertGreaterEqual(self.metric('hansa_mirror_hits_total', kind='manifest'), 2)
