@@ -13,5 +13,8 @@ std::string base64_encode(std::string_view bytes);
 std::string base64url_encode(std::string_view bytes);
 // Decodes the standard alphabet, with padding. Returns nullopt if `text` is invalid.
 std::optional<std::string> base64_decode(std::string_view text);
+// Reverses base64url_encode(). Returns nullopt for any text that it cannot have produced, so that each value has only
+// one encoding.
+std::optional<std::string> base64url_decode(std::string_view text);
 
 }  // namespace hansa::crypto

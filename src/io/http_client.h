@@ -33,7 +33,9 @@ struct HttpTls {
   std::vector<std::string> ca_files;  // Trusted in addition to the system's authorities.
   std::string certificate_file;       // The client certificate, or empty.
   std::string key_file;
-  bool verify = true;  // False accepts any server certificate.
+  bool verify = true;              // False accepts any server certificate.
+  std::string authorities = {};    // PEM text that is trusted like ca_files.
+  bool system_authorities = true;  // False trusts only ca_files and `authorities`.
   bool operator==(const HttpTls&) const = default;
 };
 

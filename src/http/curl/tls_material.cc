@@ -47,11 +47,7 @@ OwnedCertificate next_certificate(const OwnedBio& bio) {
   return {PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr), X509_free};
 }
 
-Result<void> load_authorities(const io::HttpTls& settings, TlsMaterial& material) {
-  material.trusted.reset(X509_STORE_new(), X509_STORE_free);
-  X509_STORE* store = material.trusted.get();
-  // Accepts an intermediate authority as a trust anchor, as libcurl and Go do.
-  X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+void add_system_authorities(X509_STORE* store) {
   X509_STORE_set_default_paths(store);  // Honours SSL_CERT_FILE and SSL_CERT_DIR.
   // A minimal container image may have the distribution's bundle without OpenSSL's link to it.
   const char* bundle = curl_version_info(CURLVERSION_NOW)->cainfo;
@@ -59,13 +55,35 @@ Result<void> load_authorities(const io::HttpTls& settings, TlsMaterial& material
       sk_X509_OBJECT_num(X509_STORE_get0_objects(store)) <= 0) {
     X509_STORE_load_file(store, bundle);
   }
+}
+
+// Returns false if `pem` contains no certificate.
+bool add_authorities(const std::string& pem, TlsMaterial& material) {
+  const OwnedBio bio = memory_bio(pem);
+  OwnedCertificate certificate = next_certificate(bio);
+  if (!certificate) return false;
+  for (; certificate; certificate = next_certificate(bio))
+    X509_STORE_add_cert(material.trusted.get(), certificate.get());
+  material.authorities += pem + "\n";
+  return true;
+}
+
+Result<void> load_authorities(const io::HttpTls& settings, TlsMaterial& material) {
+  material.trusted.reset(X509_STORE_new(), X509_STORE_free);
+  // Accepts an intermediate authority as a trust anchor, as libcurl and Go do.
+  X509_STORE_set_flags(material.trusted.get(), X509_V_FLAG_PARTIAL_CHAIN);
+  if (settings.system_authorities) {
+    add_system_authorities(material.trusted.get());
+  } else {
+    // libcurl compares this text before it reuses a connection, and PEM permits text before a certificate.
+    material.authorities = "Without the system's authorities\n";
+  }
   for (const std::string& path : settings.ca_files) {
     HANSA_TRY(const std::string pem, read_pem(path));
-    const OwnedBio bio = memory_bio(pem);
-    OwnedCertificate certificate = next_certificate(bio);
-    if (!certificate) return unusable_file(path, "contains no PEM certificate");
-    for (; certificate; certificate = next_certificate(bio)) X509_STORE_add_cert(store, certificate.get());
-    material.authorities += pem + "\n";
+    if (!add_authorities(pem, material)) return unusable_file(path, "contains no PEM certificate");
+  }
+  if (!settings.authorities.empty() && !add_authorities(settings.authorities, material)) {
+    return make_error(ErrorCode::invalid, "the text of the certificate authority contains no PEM certificate");
   }
   return {};
 }
