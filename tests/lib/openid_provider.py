@@ -1,0 +1,137 @@
+"""A real OpenID provider (oidc-provider from npm), and a client that keeps cookies and logs in there.
+
+    port = ht.free_port()
+    url = f'http://localhost:{port}'
+    with Provider(directory, [url]) as provider, ht.Server(directory, port=port, config=provider.config(url)):
+        Visitor().log_in(url, 'alice')
+
+The provider runs on 127.0.0.1, so a registry on localhost is another site for a browser. Its login page has the field
+input[name=login] and the buttons #sign-in and #cancel. Its logout page has button[name=logout].
+"""
+import http.client
+import http.cookies
+import json
+import pathlib
+import shutil
+import subprocess
+import urllib.parse
+
+import cluster as tool
+import hansa_testing as ht
+
+PACKAGES = ht.CLIENTS / 'openid-provider'
+SECRET = 'a secret: with+signs/that%need&escaping'
+SCOPES = ['openid', 'profile', 'email', 'groups']
+UI = {'X-ZOT-API-CLIENT': 'zot-ui'}  # the header with which a page uses its session
+MAX_REDIRECTS = 10
+
+
+def person(name, **claims):
+    return {'email': f'{name}@example.org', 'email_verified': True, 'preferred_username': name, **claims}
+
+
+PEOPLE = {'alice': person('alice', groups=['developers']), 'bob': person('bob')}
+
+
+class Provider:
+    """A provider with which the `registries`, given by their URLs, are registered. Can be used as a context manager.
+
+    `people` maps each login name to its claims. tests/openid-provider/provider.mjs lists the clients.
+    """
+
+    def __init__(self, directory, registries, people=PEOPLE):
+        if not shutil.which('node') or not (PACKAGES / 'node_modules/oidc-provider').is_dir():
+            ht.missing_tool('oidc-provider is not installed; ./dev test installs it')
+        self.directory = pathlib.Path(directory)
+        self.directory.mkdir(parents=True, exist_ok=True)
+        self.port, self.process = ht.free_port(), None
+        self.issuer = f'http://127.0.0.1:{self.port}'
+        self.client_key = ht.run('openssl', 'genrsa', '2048').stdout
+        self.options = {'port': self.port, 'registries': registries, 'people': people, 'secret': SECRET,
+                        'clientKey': self.client_key}
+
+    def __enter__(self):
+        self.start()
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
+
+    def start(self):
+        log_file = self.directory / 'provider.log'
+        with open(log_file, 'ab') as log:
+            self.process = subprocess.Popen(['node', ht.ROOT / 'tests/openid-provider/provider.mjs', PACKAGES,
+                                             json.dumps(self.options)], stdout=log, stderr=log)
+
+        def answers():
+            assert self.process.poll() is None, log_file.read_text()
+            return tool.get(f'{self.issuer}/.well-known/openid-configuration')[0] == 200
+        ht.wait_for(answers, 2 * ht.START_SECONDS, 'the OpenID provider answers')
+
+    def stop(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def section(self, key='oidc', **more):
+        """Returns the settings for http.auth.openid.providers.KEY."""
+        return {'issuer': self.issuer, 'clientid': key, 'clientsecret': SECRET, 'scopes': SCOPES, **more}
+
+    def config(self, url, **more):
+        """Returns the configuration of a registry at `url` that has this provider under the key "oidc"."""
+        return {'http': {'externalUrl': url, 'auth': {'openid': {'providers': {'oidc': self.section(**more)}}}}}
+
+
+class Visitor:
+    """An HTTP client that keeps cookies by host name, as a browser does, and follows no redirect by itself."""
+
+    def __init__(self):
+        self.jars = {}
+
+    def cookies(self, url):
+        """Returns the cookies for the host of `url` as {name: Morsel}."""
+        return self.jars.setdefault(urllib.parse.urlsplit(url).hostname, {})
+
+    def request(self, method, url, body=None, headers=None):
+        """Returns the response, which has .status, .headers, .body and the absolute .location or None."""
+        parts, jar = urllib.parse.urlsplit(url), self.cookies(url)
+        sent = '; '.join(f'{name}={c.coded_value}' for name, c in jar.items() if parts.path.startswith(c['path']))
+        connection = http.client.HTTPConnection(parts.netloc, timeout=60)
+        try:
+            connection.request(method, parts._replace(scheme='', netloc='').geturl(), body,
+                               ({'Cookie': sent} if sent else {}) | (headers or {}))
+            response = connection.getresponse()
+            response.body = response.read()
+        finally:
+            connection.close()
+        for field in response.headers.get_all('Set-Cookie', []):
+            for name, cookie in http.cookies.SimpleCookie(field).items():
+                jar[name] = cookie
+                if not cookie.value:
+                    del jar[name]
+        location = response.headers['Location']
+        response.location = location and urllib.parse.urljoin(url, location)
+        return response
+
+    def start_login(self, registry, provider='oidc', **query):
+        """Returns the provider's URL to which the registry sends this visitor."""
+        query = urllib.parse.urlencode({'provider': provider, **query}, quote_via=urllib.parse.quote)
+        response = self.request('GET', f'{registry}/zot/auth/login?{query}')
+        assert response.status == 302, (response.status, response.body)
+        return response.location
+
+    def authorize(self, url, name):
+        """Signs in at the provider, or cancels if `name` is None. Returns the callback URL without visiting it."""
+        self.cookies(url).pop('_session', None)  # The provider would remember the previous person.
+        for _ in range(MAX_REDIRECTS):
+            if '/zot/auth/callback/' in urllib.parse.urlsplit(url).path:
+                return url
+            response = self.request('POST', url, f'login={name}' if name else 'cancel=yes') if '/interaction/' in url \
+                else self.request('GET', url)
+            assert response.location, (url, response.status, response.body)
+            url = response.location
+        raise AssertionError(f'the provider does not return to the registry: {url}')
+
+    def log_in(self, registry, name, provider='oidc', headers=None, **query):
+        """Runs a whole login and returns the response of the registry's callback."""
+        return self.request('GET', self.authorize(self.start_login(registry, provider, **query), name), None, headers)
