@@ -98,7 +98,7 @@ void Authenticator::remember(const Audience& audience, const Challenge& challeng
 
 Result<Authenticator::Grant> Authenticator::find_token(const Audience& audience, Grant grant,
                                                        credentials::Login login) {
-  auto realm = resolve_url(audience.url, grant.challenge->realm);
+  auto realm = cloud::resolve_url(audience.url, grant.challenge->realm);
   if (!realm) {
     forget(audience, nullptr, true);
     return make_error(ErrorCode::unavailable, "the token service is unusable: " + realm.error().message);

@@ -49,7 +49,7 @@ struct TemporaryDirectory {
 
 TEST(UpstreamUrl, ResolvesReferences) {
   const auto resolve = [](std::string_view reference) {
-    const auto url = resolve_url({"https://a", "/b/c/d", "?q"}, reference);
+    const auto url = cloud::resolve_url({"https://a", "/b/c/d", "?q"}, reference);
     return url ? url->text() : "refused";
   };
   EXPECT_EQ(resolve("HTTPS://A:443/x%2Fy?s=a+b%3D&u=http://c#f"), "https://a/x%2Fy?s=a+b%3D&u=http://c");

@@ -151,10 +151,10 @@ io::Task<Result<io::HttpAnswer>> Host::follow_redirects(const Request& request, 
       exchange.method = "GET";  // The signature of a URL usually covers the method.
       continue;
     }
-    const auto location = redirect_location(answer);
+    const auto location = cloud::redirect_location(answer);
     if (!location) co_return answer;
     co_await transport_.drain(answer);
-    auto next = resolve_url(audience.url, *location);
+    auto next = cloud::resolve_url(audience.url, *location);
     if (!next) co_return make_error(ErrorCode::invalid, "refused a redirect: " + next.error().message);
     // Trust does not return with a redirect back, which would let another server choose what the credentials fetch.
     if (next->origin != audience.url.origin) audience.trusted = false;

@@ -48,9 +48,9 @@ bool may_be_unimplemented(const Error& error) {
 // A registry behind a proxy or a redirect writes links for another origin. Only their query is used, so that a list
 // never leads to another server.
 Url next_page_url(const Reply& reply, const std::string& link) {
-  const auto resolved = resolve_url(reply.url, link);
+  const auto resolved = cloud::resolve_url(reply.url, link);
   if (resolved && resolved->origin == reply.url.origin && !reply.left_origin) return *resolved;
-  return resolve_url(reply.url, link.substr(std::min(link.find('?'), link.size()))).value_or(reply.url);
+  return cloud::resolve_url(reply.url, link.substr(std::min(link.find('?'), link.size()))).value_or(reply.url);
 }
 
 // Adds the valid names that begin with `prefix`, without it.

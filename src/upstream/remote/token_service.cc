@@ -57,9 +57,9 @@ io::Task<Result<io::HttpAnswer>> call_realm(const Transport& transport, const To
   Message message = token_get(query);
   for (int redirects = 0;; ++redirects) {
     HANSA_CO_TRY(io::HttpAnswer answer, co_await transport.send(message));
-    const auto location = redirect_location(answer);
+    const auto location = cloud::redirect_location(answer);
     if (!location || redirects == max_redirects) co_return answer;
-    auto next = resolve_url(message.url, *location);
+    auto next = cloud::resolve_url(message.url, *location);
     if (!next) co_return make_error(ErrorCode::unavailable, "the token service redirected: " + next.error().message);
     if (next->origin != message.url.origin) {
       message.headers.clear();

@@ -18,13 +18,6 @@ constexpr std::size_t max_drained_bytes = 64 * KiB;
 
 }  // namespace
 
-std::optional<std::string> redirect_location(const io::HttpAnswer& answer) {
-  const int status = answer.status;
-  const auto location = io::find_header(answer.headers, "Location");
-  if (!location || !((status >= 301 && status <= 303) || status == 307 || status == 308)) return std::nullopt;
-  return std::string(*location);
-}
-
 Result<io::HttpTls> load_tls(const object_store::DriverPorts& ports, const Settings& settings) {
   io::HttpTls tls;
   tls.verify = settings.tls_verify;

@@ -17,9 +17,6 @@ namespace hansa::upstream::remote {
 
 inline constexpr int max_redirects = 10;
 
-// Returns the target of a redirect, or nullopt for any other response.
-std::optional<std::string> redirect_location(const io::HttpAnswer& answer);
-
 // Lists certDir. Blocks. Fails with ErrorCode::invalid.
 Result<io::HttpTls> load_tls(const object_store::DriverPorts& ports, const Settings& settings);
 

@@ -12,16 +12,6 @@
 namespace hansa::upstream::remote {
 namespace {
 
-// Appends the segments of a relative path to the directory of `base`.
-std::string merge_paths(const std::string& base, std::string_view relative) {
-  std::string directory = base.substr(0, base.rfind('/') + 1);
-  while (relative.starts_with("./") || relative.starts_with("../")) {
-    if (relative[1] == '.' && directory.size() > 1) directory.resize(directory.rfind('/', directory.size() - 2) + 1);
-    relative.remove_prefix(relative.find('/') + 1);
-  }
-  return directory.append(relative);
-}
-
 bool has_next_relation(std::string_view parameters) {
   for (const auto part : std::views::split(parameters, ';')) {
     const std::string_view parameter(part);
@@ -36,31 +26,6 @@ bool has_next_relation(std::string_view parameters) {
 }
 
 }  // namespace
-
-Result<Url> resolve_url(const Url& base, std::string_view reference) {
-  // Existing escapes stay as they are, because a signature covers them.
-  std::string rest = http::percent_encode(reference.substr(0, reference.find('#')), "!$%&'()*+,/:;=?@[]");
-  Url url = base;
-  const std::size_t mark = std::min(rest.find('?'), rest.size());
-  if (!rest.empty()) url.query = rest.substr(mark);
-  rest.resize(mark);
-  if (rest.starts_with("//")) rest.insert(0, base.is_https() ? "https:" : "http:");
-  if (const std::size_t colon = rest.find(':'); colon < rest.find('/')) {
-    const std::size_t path = std::min(rest.find('/', colon + 3), rest.size());
-    const auto server = cloud::parse_endpoint(rest.substr(0, path));
-    if (rest.compare(colon, 3, "://") != 0 || !server) {
-      return make_error(ErrorCode::invalid, "the URL is not an http or https URL without a user name");
-    }
-    url.origin = server->url();
-    url.path = path == rest.size() ? "/" : rest.substr(path);
-  } else if (!rest.empty()) {
-    url.path = rest.starts_with('/') ? rest : merge_paths(base.path, rest);
-  }
-  if (base.is_https() && !url.is_https()) {
-    return make_error(ErrorCode::invalid, "an https server must not refer to the unencrypted " + url.origin);
-  }
-  return url;
-}
 
 std::optional<std::string> next_link(const io::HttpHeaders& headers) {
   for (const auto& [name, value] : headers) {

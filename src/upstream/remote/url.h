@@ -8,25 +8,13 @@
 
 #include "base/result.h"
 #include "cloud/url.h"
+#include "cloud/url_reference.h"
 #include "io/http_client.h"
 #include "upstream/settings.h"
 
 namespace hansa::upstream::remote {
 
-// Messages may show the origin and the path. They must not show the query, which may contain a signature.
-struct Url {
-  std::string origin;  // "scheme://host[:port]", in lower case and without the default port.
-  std::string path;    // Starts with '/'.
-  std::string query;   // Empty, or starts with '?'.
-
-  std::string text() const { return origin + path + query; }
-  bool is_https() const { return origin.starts_with("https:"); }
-  bool operator==(const Url&) const = default;
-};
-
-// Resolves a reference (RFC 3986, section 5.2). Fails with ErrorCode::invalid if the result is not an http or https
-// URL, has a user name, or leads from https to http.
-Result<Url> resolve_url(const Url& base, std::string_view reference);
+using cloud::Url;
 
 // Returns the target of the first link with the relation "next" (RFC 8288).
 std::optional<std::string> next_link(const io::HttpHeaders& headers);
