@@ -1,7 +1,7 @@
 // The public keys that verify signed tokens, read from PEM text or from a JSON Web Key Set (RFC 7517).
 //
-// The key decides the algorithm (RFC 8725, section 3.1): an RSA key accepts only RS* and PS*, an elliptic-curve key only
-// the algorithm of its curve, and a JWK that names an algorithm only that one. "none" and HMAC do not exist here.
+// The key decides the algorithm (RFC 8725, section 3.1): an RSA key accepts only RS* and PS*, an elliptic-curve key
+// only the algorithm of its curve, and a JWK that names an algorithm only that one. "none" and HMAC do not exist here.
 //
 // Thread safety: keys are immutable and may be shared.
 #pragma once
