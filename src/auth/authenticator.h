@@ -1,45 +1,66 @@
-// An Authenticator determines who sent a request. Passwords are checked on Pool::auth and compared in constant time.
-// Thread-safe.
+// An Authenticator determines who sent a request and what that caller may do. Thread-safe.
 #pragma once
 
-#include <optional>
+#include <chrono>
+#include <cstdint>
 #include <string>
+#include <vector>
 
 #include "auth/access.h"
+#include "auth/credentials.h"
+#include "auth/method.h"
 #include "base/result.h"
 #include "io/task.h"
 
 namespace hansa::auth {
 
-// The parts of a request that matter for authentication.
-struct Credentials {
-  std::optional<std::string> authorization = {};  // The Authorization field, if one was sent.
-  bool several = false;                           // The request has several Authorization fields and is rejected.
-  std::string certificate_name = {};              // The common name of the verified client certificate, if any.
-  std::string user_agent = {};
-  std::string client = {};  // The caller's network (http::client_network), if known.
-  bool ping = false;        // The request is the /v2/ ping. See logs_in_by_ping() in basic_authenticator.h.
-  bool metrics = false;     // The request is for the metrics, which have their own anonymous access setting.
+// What a caller may do apart from repositories.
+struct Privileges {
+  bool account = false;  // Has sessions, keys and preferences. Never true for a token of Hansa or of a token server.
+  bool metrics = false;  // May read the metrics (accessControl.metrics).
+  bool status = false;   // May see the status of the cluster.
+  bool admin = false;    // Is named by adminPolicy. Never true for an anonymous caller or without accessControl.
+};
+
+// An admitted request.
+struct Admission {
+  Access access;
+  Login login = {};  // As its method returned it, without the configured groups.
+  Privileges privileges = {};
+  bool own_token = false;  // The request carries one of Hansa's own tokens.
+  // The request carries a token that may not cover its target, so a denial asks the client to fetch another.
+  bool needs_wider_token = false;
+  std::vector<std::string> set_cookies = {};  // Values of Set-Cookie fields for the response.
+};
+
+// Why a request gets a 401.
+enum class Refusal : std::uint8_t {
+  credentials,  // authenticate() failed.
+  permission,   // The caller is anonymous and lacks a permission.
+  scope,        // See Admission::needs_wider_token.
+};
+
+struct IssuedToken {
+  std::string token;  // Needs no escaping in JSON or in a header.
+  std::chrono::seconds expires_in{};
 };
 
 class Authenticator {
  public:
   virtual ~Authenticator() = default;
-  // Returns the caller and the current policy. A request without credentials is anonymous if a policy allows that or no
-  // authentication method is configured. Otherwise it fails with unauthenticated. Wrong credentials always fail and are
-  // never treated as anonymous.
-  virtual io::Task<Result<Access>> authenticate(Credentials credentials) = 0;
+  // Returns the caller and the policy for this request. A request without credentials is anonymous if a policy allows
+  // that or no method is configured. Otherwise it fails with unauthenticated. A wrong password or token always fails
+  // and is never treated as anonymous. Fails with too_many or unavailable if the credentials cannot be checked now.
+  // `credentials` must outlive the task.
+  virtual io::Task<Result<Admission>> authenticate(const Credentials& credentials) = 0;
   // Returns true if any authentication method is configured.
   virtual bool enabled() const = 0;
-  // Returns the WWW-Authenticate value for a 401 response: Basic realm="...".
-  virtual std::string challenge() const = 0;
-  // Returns true if the 401 for these rejected credentials should point to the token endpoint instead of challenge().
-  virtual bool wants_token(const Credentials& refused) const = 0;
-  // Issues a short-lived Bearer token (auth/token.h) for `login`, which is either empty or an Authorization field that
-  // authenticate() accepted. Fails with unauthenticated if `login` is itself a token.
-  virtual Result<std::string> token(std::string_view login) const = 0;
-  // Returns true if the caller may read the metrics (zot's accessControl.metrics).
-  virtual bool may_read_metrics(const Identity& caller) const = 0;
+  // Returns the WWW-Authenticate value for a 401 response.
+  virtual std::string challenge(const Credentials& credentials, Refusal refusal) const = 0;
+  // Issues one of Hansa's own tokens (auth/token.h). `scopes` are the values of the request's "scope" parameters. Fails
+  // with unauthenticated if the caller was itself admitted by a token, and with invalid if the token would be too
+  // long. `caller` must outlive the task.
+  virtual io::Task<Result<IssuedToken>> issue_token(const Admission& caller, std::vector<std::string> scopes) = 0;
 };
 
 }  // namespace hansa::auth

@@ -1,0 +1,36 @@
+// The section http.auth. Each way of logging in has one member here and a reader in a file of its own.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "auth/certificate_settings.h"
+#include "io/time.h"
+
+namespace hansa::config {
+
+class Reader;
+struct Problems;
+struct Http;
+
+struct Auth {
+  std::string htpasswd;  // Path, or empty if unset.
+  io::Duration fail_delay{};
+  auth::CertificateSettings mtls;
+
+  // Returns true if clients can log in with a user name and a password or an API key.
+  bool has_passwords() const;
+  // Returns true if there is a way to log in other than a client certificate.
+  bool has_methods() const;
+  // Returns the files whose changes cause a reload.
+  std::vector<std::string> watched_files() const;
+  // Takes over from `fresh` what a reload can change. Any remaining difference needs a restart.
+  void adopt_reloadable(const Auth& fresh);
+
+  bool operator==(const Auth&) const = default;
+};
+
+// `http` holds the other settings of the section http, except for the policy.
+Auth read_auth(const Reader& in, const Http& http, Problems& problems);
+
+}  // namespace hansa::config
