@@ -6,12 +6,12 @@
 #include "api/access_log.h"
 #include "api/canonical_path.h"
 #include "api/cors.h"
+#include "api/credentials.h"
 #include "api/error_detail.h"
 #include "api/external_url.h"
 #include "api/operations.h"
 #include "api/spec_error.h"
-#include "api/token.h"
-#include "http/server/client_network.h"
+#include "http/server/rate_limiter.h"
 
 namespace hansa::api {
 namespace {
@@ -38,22 +38,6 @@ Result<oci::RepositoryName> repository_of(const std::vector<std::string_view>& s
   return oci::RepositoryName::parse(name);
 }
 
-// If tokens are offered, /v2/_catalog is challenged like the ping. Otherwise a client that has a password would ask
-// anonymously and get an incomplete list without noticing.
-auth::Credentials credentials_of(const http::Request& request, Need need, bool tokens) {
-  auth::Credentials credentials;
-  const auto fields = request.headers.all("Authorization");
-  if (!fields.empty()) credentials.authorization = std::string(fields.front());
-  credentials.several = fields.size() > 1;
-  credentials.certificate_name = request.connection.certificate_name;
-  credentials.user_agent = std::string(request.headers.get("User-Agent").value_or(""));
-  credentials.client = http::client_network(request.connection.client);
-  const auto& path = request.segments;
-  credentials.ping = path.size() == 2 && path[0] == "v2" && (path[1].empty() || (tokens && path[1] == "_catalog"));
-  credentials.metrics = need == Need::metrics;
-  return credentials;
-}
-
 // A coarse permission check before the body is read. The registry does the precise check.
 bool permitted(const Call& call, Need need) {
   switch (need) {
@@ -65,9 +49,10 @@ bool permitted(const Call& call, Need need) {
     case Need::read: return call.access.may(auth::Action::read, call.repository);
     case Need::push: return call.access.may_push(call.repository);
     case Need::remove: return call.access.may(auth::Action::remove, call.repository);
-    case Need::metrics: return call.services.authenticator.may_read_metrics(call.access.identity());
-    case Need::user: return !call.access.identity().anonymous();
-    case Need::admin: return call.access.is_admin();
+    case Need::metrics: return call.caller.privileges.metrics;
+    case Need::user: return call.caller.privileges.account;
+    case Need::status: return call.caller.privileges.status;
+    case Need::admin: return call.caller.privileges.admin;
   }
   return false;
 }
@@ -76,7 +61,6 @@ bool permitted(const Call& call, Need need) {
 struct RequestInfo {
   std::string user;
   std::string repository;
-  bool ticket = false;        // The request has a ticket instead of credentials.
   bool cross_origin = false;  // The request is a forbidden cross-origin write.
   bool logged = true;
 };
@@ -87,7 +71,8 @@ class Api {
       : services_(std::move(services)),
         prefix_(prefix_of(services_.options.external_url)),
         table_(std::move(routes)),
-        deny_all_(std::make_shared<DenyAll>()) {}
+        deny_all_(std::make_shared<DenyAll>()),
+        rate_limiter_(services_.options.rate_limits) {}
 
   io::Task<http::Response> handle(http::Request& request) {
     const io::MonotonicTime start = services_.clock.monotonic();
@@ -121,11 +106,19 @@ class Api {
       const auto path = canonical_path(table_, prefix_, request.method, request.segments);
       if (path) co_return redirect_to_path(request, *path);
     }
+    if ((match.route == nullptr || match.route->rate_limited) &&
+        !rate_limiter_.admit(request, services_.clock.monotonic())) {
+      co_return error_response(make_error(ErrorCode::too_many, Subject::request,
+                                          "this client exceeds http.ratelimit; try again in a second"));
+    }
     if (match.route == nullptr) co_return unmatched(request, match);
     info.logged = match.route->logged;
-    auto result = co_await run(request, match, info);
-    if (!result) co_return failed(request, match, std::move(result).error(), info);
-    co_return std::move(*result);
+    const Result<oci::RepositoryName> name = match.name.empty() ? oci::RepositoryName() : repository_of(match.name);
+    Call call = call_for(request, match, name.value_or(oci::RepositoryName()));
+    auto result = co_await run(call, *match.route, name, info);
+    http::Response response = result ? *std::move(result) : failed(call, match, std::move(result).error(), info);
+    for (auto& cookie : call.caller.set_cookies) response.headers.add("Set-Cookie", std::move(cookie));
+    co_return response;
   }
 
   http::Response unmatched(const http::Request& request, const RouteTable::Match& match) const {
@@ -142,21 +135,27 @@ class Api {
     return response;
   }
 
-  io::Task<Result<http::Response>> run(http::Request& request, const RouteTable::Match& match, RequestInfo& info) {
-    const Route& route = *match.route;
-    Call call{.request = request,
-              .services = services_,
-              .access = auth::Access({}, deny_all_),
-              .repository = {},
-              .parameter = match.parameter,
-              .ticket = {}};
-    if (route.need == Need::read_or_ticket) call.ticket = request.query.get("ticket").value_or("");
-    info.ticket = !call.ticket.empty();
-    if (route.need != Need::nothing && !info.ticket) {
-      auth::Credentials credentials = credentials_of(request, route.need, offers_tokens());
-      HANSA_CO_TRY(call.access, co_await services_.authenticator.authenticate(std::move(credentials)));
+  Call call_for(http::Request& request, const RouteTable::Match& match, oci::RepositoryName repository) const {
+    const Need need = match.route->need;
+    return {.request = request,
+            .services = services_,
+            .credentials = credentials_of(request, cors(), need, repository),
+            .caller = {.access = auth::Access({}, deny_all_)},
+            .access = auth::Access({}, deny_all_),
+            .repository = std::move(repository),
+            .parameter = match.parameter,
+            .ticket = std::string(need == Need::read_or_ticket ? request.query.get("ticket").value_or("") : "")};
+  }
+
+  // An invalid `name` is reported only to a caller that has been admitted.
+  io::Task<Result<http::Response>> run(Call& call, const Route& route, const Result<oci::RepositoryName>& name,
+                                       RequestInfo& info) {
+    const http::Request& request = call.request;
+    if (route.need != Need::nothing && call.ticket.empty()) {
+      HANSA_CO_TRY(call.caller, co_await services_.authenticator.authenticate(call.credentials));
+      call.access = call.caller.access;
       info.user = call.access.identity().user;
-      if (route.need == Need::push) call.access.set_client(http::client_network(request.connection.client));
+      if (route.need == Need::push) call.access.set_client(call.credentials.client);
       if (route.need == Need::read || route.need == Need::read_or_ticket) {
         call.access.set_mirror_hints({.registry = std::string(request.query.get("ns").value_or("")),
                                       .via = std::string(request.headers.get("Hansa-Via").value_or(""))});
@@ -170,10 +169,8 @@ class Api {
           "cross-origin write requests are not allowed; set http.allowOrigin to permit them. If the page belongs to "
           "this registry, set http.externalUrl, or make the proxy pass on the Host header with its port");
     }
-    if (!match.name.empty()) {
-      HANSA_CO_TRY(call.repository, repository_of(match.name));
-      if (route.implies_existence) info.repository = call.repository.text();
-    }
+    if (!name) co_return name.error();
+    if (route.implies_existence) info.repository = call.repository.text();
     if (!permitted(call, route.need)) {
       co_return make_error(
           ErrorCode::denied, Subject::repository,
@@ -187,26 +184,18 @@ class Api {
     co_return co_await route.handler(call);
   }
 
-  bool offers_tokens() const { return !services_.options.external_url.empty(); }
-
-  // Returns the value of WWW-Authenticate. `refused` means that credentials were rejected, not missing or insufficient.
-  std::string challenge(const http::Request& request, bool refused) const {
-    const auth::Credentials credentials = credentials_of(request, Need::identity, offers_tokens());
-    std::string bearer;
-    if (services_.authenticator.wants_token(credentials)) {
-      bearer = token_challenge(services_.options.external_url, refused && credentials.authorization);
-    }
-    return bearer.empty() ? services_.authenticator.challenge() : bearer;
-  }
-
-  http::Response failed(const http::Request& request, const RouteTable::Match& match, Error error,
-                        const RequestInfo& info) const {
-    const bool refused = error.code == ErrorCode::unauthenticated;
+  http::Response failed(const Call& call, const RouteTable::Match& match, Error error, const RequestInfo& info) const {
+    const http::Request& request = call.request;
+    auth::Refusal refusal = auth::Refusal::credentials;
     // Logging in would not help with an invalid ticket or a cross-origin write.
-    const bool known = !info.user.empty() || info.ticket || info.cross_origin;
-    if (error.code == ErrorCode::denied && !known && services_.authenticator.enabled()) {
-      error.code = ErrorCode::unauthenticated;  // An authenticated user may have the permission.
-      error.message = "this operation requires a login";
+    if (error.code == ErrorCode::denied && call.ticket.empty() && !info.cross_origin) {
+      if (call.caller.needs_wider_token) {
+        refusal = auth::Refusal::scope;
+        error = make_error(ErrorCode::unauthenticated, Subject::request, "the token does not cover this operation");
+      } else if (info.user.empty() && services_.authenticator.enabled()) {
+        refusal = auth::Refusal::permission;  // An authenticated user may have the permission.
+        error = make_error(ErrorCode::unauthenticated, Subject::request, "this operation requires a login");
+      }
     }
     if (error.code == ErrorCode::unauthenticated && !services_.authenticator.enabled()) {
       error.code = ErrorCode::denied;  // No authentication method is configured.
@@ -214,9 +203,8 @@ class Api {
     }
     http::Response response = error_response(error, error_detail(error, request, match));
     // The header would open the browser's password dialog, but the web interface handles login itself.
-    const bool from_ui = request.headers.get("X-ZOT-API-CLIENT") == "zot-ui";
-    if (response.status == 401 && services_.authenticator.enabled() && !from_ui) {
-      response.headers.add("WWW-Authenticate", challenge(request, refused));
+    if (response.status == 401 && services_.authenticator.enabled() && !call.credentials.from_ui) {
+      response.headers.add("WWW-Authenticate", services_.authenticator.challenge(call.credentials, refusal));
     }
     if (response.status >= 500) {
       services_.log.error("request failed", {{"method", http::to_string(request.method)},
@@ -243,6 +231,7 @@ class Api {
   const std::string prefix_;
   const RouteTable table_;
   const std::shared_ptr<const auth::AccessPolicy> deny_all_;
+  http::RateLimiter rate_limiter_;
 };
 
 }  // namespace

@@ -1,9 +1,9 @@
 // The HTTP API of a node: routing, authentication, authorization, error responses and the access log, combined into one
 // Handler for http::listen().
 //
-// Each request is routed, authenticated, checked against the permission that its route requires, and passed to the
-// route's handler. OPTIONS requests are answered right after routing. The registry then checks permissions precisely,
-// against the revision that it reads or commits.
+// Each request is routed, counted against the rate limits, authenticated, checked against the permission that its route
+// requires, and passed to the route's handler. OPTIONS requests are not authenticated. The registry then checks
+// permissions precisely, against the revision that it reads or commits.
 #pragma once
 
 #include <functional>
@@ -15,6 +15,7 @@
 #include "api/route.h"
 #include "auth/authenticator.h"
 #include "base/log.h"
+#include "http/server/rate_limits.h"
 #include "http/server/server.h"
 #include "io/clock.h"
 #include "metrics/server_metrics.h"
@@ -30,6 +31,7 @@ struct Options {
   // This server's URL for clients (see api/external_url.h). May be empty.
   std::string external_url = {};
   std::string node = {};  // The member id that /readyz reports. Empty on a single node.
+  http::RateLimits rate_limits = {};
 };
 
 // The referenced objects must outlive the handler and all requests. Callbacks may run on any executor's thread.

@@ -5,6 +5,7 @@
 #include "api/spec_error.h"
 #include "api/testing/fixture.h"
 #include "api/testing/memory_registry.h"
+#include "auth/token_scope.h"
 
 namespace hansa::api {
 namespace {
@@ -160,15 +161,14 @@ TEST_F(ApiTest, AuthenticatorReceivesAllCredentials) {
   fixture.get("/v2/", {{"Authorization", "alice"}, {"User-Agent", "docker/1"}});
   EXPECT_EQ(fixture.users.last.authorization, "alice");
   EXPECT_EQ(fixture.users.last.user_agent, "docker/1");
-  EXPECT_EQ(fixture.users.last.certificate_name, "carol");
-  EXPECT_TRUE(fixture.users.last.ping);
+  EXPECT_EQ(fixture.users.last.certificate->common_name, "carol");
+  EXPECT_EQ(fixture.users.last.target.kind, auth::Target::Kind::ping);
   EXPECT_FALSE(fixture.users.last.several);
   fixture.get("/v2/a/tags/list", {{"Authorization", "alice"}, {"Authorization", "bob"}});
   EXPECT_TRUE(fixture.users.last.several);
-  EXPECT_FALSE(fixture.users.last.ping);
-  EXPECT_FALSE(fixture.users.last.metrics);
+  EXPECT_EQ(scope_for(fixture.users.last.target), "repository:a:pull");
   fixture.get("/metrics");
-  EXPECT_TRUE(fixture.users.last.metrics);
+  EXPECT_EQ(fixture.users.last.target.kind, auth::Target::Kind::metrics);
 }
 
 TEST_F(ApiTest, PreflightNeedsNoLogin) {

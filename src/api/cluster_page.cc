@@ -73,7 +73,7 @@ std::vector<Route> cluster_page_routes() {
   std::vector<Route> routes;
   for (const auto& file : page_files) {
     routes.push_back(
-        {.pattern = std::string(file.path), .need = Need::identity, .handler = serve_page_file, .logged = false});
+        {.pattern = std::string(file.path), .need = Need::status, .handler = serve_page_file, .logged = false});
   }
   return routes;
 }

@@ -8,11 +8,6 @@
 namespace hansa::api {
 namespace {
 
-bool only_reads(http::Method method) {
-  using enum http::Method;
-  return method == get || method == head || method == options;
-}
-
 // Browsers omit the default port from Origin.
 std::string_view without_default_port(std::string_view origin) {
   const std::string_view port = origin.starts_with("https:") ? ":443" : ":80";
@@ -21,6 +16,11 @@ std::string_view without_default_port(std::string_view origin) {
 }
 
 }  // namespace
+
+bool only_reads(http::Method method) {
+  using enum http::Method;
+  return method == get || method == head || method == options;
+}
 
 std::string method_list(const std::vector<http::Method>& methods) {
   std::set<http::Method> all(methods.begin(), methods.end());
@@ -33,9 +33,7 @@ std::string method_list(const std::vector<http::Method>& methods) {
   return list;
 }
 
-bool is_cross_origin_write(const Cors& cors, const http::Request& request, bool authenticated) {
-  if (only_reads(request.method)) return false;
-  if (cors.allow_origin == "*" && !authenticated) return false;
+bool is_from_other_origin(const Cors& cors, const http::Request& request) {
   const auto origin = request.headers.get("Origin");
   if (origin && *origin == cors.allow_origin) return false;
   if (const auto site = request.headers.get("Sec-Fetch-Site")) return *site != "same-origin" && *site != "none";
@@ -44,6 +42,11 @@ bool is_cross_origin_write(const Cors& cors, const http::Request& request, bool 
   if (scheme == std::string_view::npos) return true;  // The origin "null" is opaque.
   if (http::same_name(*origin, without_default_port(cors.own_origin))) return false;
   return !http::same_name(origin->substr(scheme + 3), request.headers.get("Host").value_or(""));
+}
+
+bool is_cross_origin_write(const Cors& cors, const http::Request& request, bool authenticated) {
+  if (only_reads(request.method) || (cors.allow_origin == "*" && !authenticated)) return false;
+  return is_from_other_origin(cors, request);
 }
 
 void add_cors(const Cors& cors, http::Response& response) {

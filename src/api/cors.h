@@ -15,14 +15,18 @@ struct Cors {
   bool credentials = false;     // Whether authentication is configured.
 };
 
+bool only_reads(http::Method method);
+
 // Returns a value for the Allow header, such as "GET, HEAD, OPTIONS".
 std::string method_list(const std::vector<http::Method>& methods);
 
-// Returns whether `request` is a write from a web page of another origin that `cors` does not permit. The origin is
-// judged by Sec-Fetch-Site, or else by comparing Origin with `cors.own_origin` and Host. Such requests are dangerous
-// because the browser adds the user's credentials and can reach private networks. Returns false for reads and for
-// clients that are not browsers.
-// A configured "*" does not cover `authenticated` requests.
+// Returns whether `request` comes from a web page of another origin that `cors` does not name. The origin is judged by
+// Sec-Fetch-Site, or else by comparing Origin with `cors.own_origin` and Host. Returns false for clients that are not
+// browsers.
+bool is_from_other_origin(const Cors& cors, const http::Request& request);
+
+// Returns whether `request` is a write from such a page. It is dangerous because the browser adds the user's
+// credentials and can reach private networks. A configured "*" does not cover `authenticated` requests.
 bool is_cross_origin_write(const Cors& cors, const http::Request& request, bool authenticated);
 
 // Adds the CORS headers that every response below /v2/ has.

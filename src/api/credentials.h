@@ -2,12 +2,15 @@
 #pragma once
 
 #include "api/cors.h"
+#include "api/route.h"
 #include "auth/credentials.h"
 #include "http/protocol/message.h"
 
 namespace hansa::api {
 
-// Returns the credentials of `request`, without a target. Cookies are left out unless may_use_cookies() agrees.
-auth::Credentials credentials_of(const http::Request& request, const Cors& cors);
+// Returns the credentials of a request to a route with this `need`. `repository` is empty if the path has no valid
+// name. Cookies are omitted if another site may have caused the request.
+auth::Credentials credentials_of(const http::Request& request, const Cors& cors, Need need,
+                                 const oci::RepositoryName& repository);
 
 }  // namespace hansa::api

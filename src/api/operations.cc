@@ -71,11 +71,11 @@ io::Task<Result<http::Response>> members(Call& call) {
 
 std::vector<Route> operation_routes(const std::string& metrics_path) {
   std::vector<Route> routes = {
-      {.pattern = "/", .need = Need::nothing, .handler = serve_root, .logged = false},
-      {.pattern = "/livez", .need = Need::nothing, .handler = live, .logged = false},
-      {.pattern = "/readyz", .need = Need::nothing, .handler = ready, .logged = false},
-      {.pattern = "/startupz", .need = Need::nothing, .handler = started, .logged = false},
-      {.pattern = "/v2/_hansa/cluster", .need = Need::identity, .handler = members, .logged = false},
+      {.pattern = "/", .need = Need::nothing, .handler = serve_root, .logged = false, .rate_limited = false},
+      {.pattern = "/livez", .need = Need::nothing, .handler = live, .logged = false, .rate_limited = false},
+      {.pattern = "/readyz", .need = Need::nothing, .handler = ready, .logged = false, .rate_limited = false},
+      {.pattern = "/startupz", .need = Need::nothing, .handler = started, .logged = false, .rate_limited = false},
+      {.pattern = "/v2/_hansa/cluster", .need = Need::status, .handler = members, .logged = false},
       token_route(),
   };
   if (!metrics_path.empty()) {

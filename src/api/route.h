@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "auth/access.h"
+#include "auth/authenticator.h"
 #include "base/result.h"
 #include "http/protocol/message.h"
 #include "io/task.h"
@@ -37,15 +37,18 @@ enum class Need : std::uint8_t {
   push,  // Create or update permission on {name}.
   remove,
   metrics,  // Permission to read the metrics.
-  user,     // Authenticated. An anonymous caller gets 401.
-  admin,    // An administrator (auth::Access::is_admin).
+  user,     // A user with an account (auth::Privileges). An anonymous caller gets 401.
+  status,   // Permission to see the status of the cluster.
+  admin,    // An administrator. There is none without accessControl, and it is never anonymous.
 };
 
 // The arguments of a handler. Valid until the handler returns.
 struct Call {
   http::Request& request;
   const Services& services;
-  auth::Access access;
+  auth::Credentials credentials;   // Also for Need::nothing.
+  auth::Admission caller;          // Anonymous and without any rights if the request was not authenticated.
+  auth::Access access;             // That of `caller`, with the client and the mirror hints.
   oci::RepositoryName repository;  // The value of {name}, if the route has it.
   std::string parameter;           // The value of the route's other parameter or of {*}, if any.
   std::string ticket;              // For Need::read_or_ticket. Empty if the request has none.
@@ -66,6 +69,7 @@ struct Route {
   // Whether requests appear in the access log.
   bool logged = true;
   bool implies_existence = true;  // Whether success implies that the repository exists.
+  bool rate_limited = true;       // Whether http.ratelimit applies.
 };
 
 // Thread safety: immutable after construction.

@@ -1,34 +1,31 @@
 #include "api/token.h"
 
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "api/api.h"
-#include "api/external_url.h"
-#include "auth/token.h"
 
 namespace hansa::api {
 namespace {
 
-constexpr std::string_view token_path = "/v2/_hansa/token";
-
 io::Task<Result<http::Response>> issue_token(Call& call) {
-  const auto login = call.request.headers.get("Authorization").value_or("");
-  HANSA_CO_TRY(const std::string token, call.services.authenticator.token(login));
-  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(auth::token_lifetime).count();
-  http::Response response;
-  response.headers.add("Content-Type", "application/json");
-  response.headers.add("Cache-Control", "no-store");
-  // Without issued_at, the client measures the lifetime on its own clock. The token is base64 and needs no escaping.
-  response.body =
-      R"({"token":")" + token + R"(","access_token":")" + token + R"(","expires_in":)" + std::to_string(seconds) + "}";
-  co_return response;
+  const auto requested = call.request.query.all("scope");
+  std::vector<std::string> scopes(requested.begin(), requested.end());
+  HANSA_CO_TRY(const auto issued, co_await call.services.authenticator.issue_token(call.caller, std::move(scopes)));
+  co_return token_response(issued);
 }
 
 }  // namespace
 
-std::string token_challenge(const std::string& external_url, bool refused) {
-  if (external_url.empty()) return "";
-  const std::string_view origin = origin_of(external_url);
-  return "Bearer realm=\"" + external_url + std::string(token_path) + "\",service=\"" +
-         std::string(origin.substr(origin.find("//") + 2)) + "\"" + (refused ? ",error=\"invalid_token\"" : "");
+http::Response token_response(const auth::IssuedToken& issued) {
+  http::Response response;
+  response.headers.add("Content-Type", "application/json");
+  response.headers.add("Cache-Control", "no-store");
+  // Without issued_at, the client measures the lifetime on its own clock.
+  response.body = R"({"token":")" + issued.token + R"(","access_token":")" + issued.token + R"(","expires_in":)" +
+                  std::to_string(issued.expires_in.count()) + "}";
+  return response;
 }
 
 Route token_route() {

@@ -4,41 +4,12 @@
 
 #include "auth/htpasswd.h"
 #include "base/bytes.h"
+#include "crypto/base64.h"
 
 namespace hansa::auth {
-namespace {
-
-int base64_value(char c) {
-  if (c >= 'A' && c <= 'Z') return c - 'A';
-  if (c >= 'a' && c <= 'z') return c - 'a' + 26;
-  if (c >= '0' && c <= '9') return c - '0' + 52;
-  if (c == '+') return 62;
-  return c == '/' ? 63 : -1;
-}
-
-}  // namespace
 
 Error unauthenticated_error(std::string_view message) {
   return make_error(ErrorCode::unauthenticated, Subject::request, std::string(message));
-}
-
-std::optional<std::string> base64_decode(std::string_view text) {
-  while (!text.empty() && text.back() == '=') text.remove_suffix(1);
-  if (text.size() % 4 == 1) return std::nullopt;
-  std::string out;
-  unsigned held = 0;
-  unsigned bits = 0;
-  for (const char c : text) {
-    const int value = base64_value(c);
-    if (value < 0) return std::nullopt;
-    held = (held << 6U | static_cast<unsigned>(value)) & 0xFFFFU;
-    bits += 6;
-    if (bits >= 8) {
-      bits -= 8;
-      out += static_cast<char>(held >> bits & 0xFFU);
-    }
-  }
-  return out;
 }
 
 std::optional<std::string_view> after_scheme(std::string_view field, std::string_view scheme) {
@@ -56,7 +27,9 @@ Result<UserPassword> parse_basic(std::string_view field) {
   if (field.size() > max_authorization) return unauthenticated_error("the Authorization field is too long");
   const auto sent = after_scheme(field, "basic");
   if (!sent) return unauthenticated_error("only the Basic authentication scheme is supported");
-  const auto plain = base64_decode(*sent);
+  std::string padded(*sent);
+  while (padded.size() % 4 != 0) padded += '=';  // Some clients omit the padding.
+  const auto plain = crypto::base64_decode(padded);
   if (!plain) return unauthenticated_error("the Authorization field is not valid base64");
   const std::size_t colon = plain->find(':');
   if (colon == std::string::npos)

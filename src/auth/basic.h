@@ -23,9 +23,6 @@ Error unauthenticated_error(std::string_view message);
 // be lower case.
 std::optional<std::string_view> after_scheme(std::string_view field, std::string_view scheme);
 
-// Decodes base64 with optional padding. Returns nullopt if `text` is invalid.
-std::optional<std::string> base64_decode(std::string_view text);
-
 // Parses a field such as "Basic dXNlcjpwYXNz". The scheme is case-insensitive. Fails with unauthenticated on another
 // scheme, invalid base64, a missing ':', a user name that is not UTF-8, or an exceeded limit. Error messages never
 // include the credentials.

@@ -9,7 +9,7 @@
 namespace hansa::auth {
 
 // Returns the value of the cookie `name` in a Cookie field, without surrounding quotes. Returns nullopt if it is
-// missing, or if it occurs with different values, because a neighbouring host may have planted one of them.
+// missing, or if it occurs with different values, because a neighbouring host may have set one of them.
 std::optional<std::string_view> find_cookie(std::string_view field, std::string_view name);
 
 struct Cookie {

@@ -26,6 +26,7 @@ class Htpasswd {
   // user and must be the same for the same name.
   bool verify(const std::string& user, const std::string& password, std::uint64_t salt) const;
 
+  const std::map<std::string, std::string, std::less<>>& hashes() const { return hashes_; }  // By user.
   std::size_t size() const { return hashes_.size(); }
   const std::vector<std::string>& warnings() const { return warnings_; }
 

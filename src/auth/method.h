@@ -37,6 +37,7 @@ struct Login {
   Identity identity;
   Rights rights = Rights::configured;
   std::shared_ptr<const AccessPolicy> policy = nullptr;
+  std::string password_fingerprint = {};  // For htpasswd, the entry that matched (UserDirectory::password_fingerprint).
 };
 
 // A login; or nullopt if the credentials are not of this kind, so that the next method is asked; or an error.
@@ -58,8 +59,8 @@ class SessionMethod : public AuthMethod {
   virtual io::Task<Result<std::vector<std::string>>> start(const Login& login, const Credentials& credentials) = 0;
 };
 
-// The cache and the limits in front of an expensive verifier. Each verifier has its own, so that a slow one affects only
-// its own users.
+// The cache and the limits in front of an expensive verifier. Each verifier has its own, so that a slow one affects
+// only its own users.
 struct CheckLimits {
   io::Duration cache_ttl{};    // How long a correct password is accepted without another check.
   std::size_t max_checks = 0;  // Queued or running. One client may use a quarter. Further checks fail with too_many.
@@ -80,7 +81,7 @@ class PasswordVerifier {
   virtual bool only_own_passwords() const { return false; }
 };
 
-// Looks up the session or API key that one of Hansa's own tokens names. It is called on every request with such a token.
+// Looks up the session or API key that one of Hansa's own tokens names. Each request with such a token asks it.
 class CredentialResolver {
  public:
   virtual ~CredentialResolver() = default;

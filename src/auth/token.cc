@@ -1,80 +1,114 @@
 #include "auth/token.h"
 
-#include <openssl/evp.h>
-
 #include <charconv>
-#include <memory>
+#include <cstdint>
+#include <iterator>
 #include <optional>
+#include <utility>
+#include <vector>
 
+#include "auth/audit.h"
 #include "auth/basic.h"
-#include "base/assert.h"
+#include "crypto/base64.h"
+#include "crypto/mac.h"
 
 namespace hansa::auth {
 namespace {
 
-// A sealed token is the nonce, the GCM tag, and the ciphertext of "<expiry in Unix seconds> <login>".
-constexpr std::size_t nonce_size = 12;
-constexpr std::size_t tag_size = 16;
-constexpr std::size_t head_size = nonce_size + tag_size;
+// The claims are a sequence of "<length>:<bytes>" in this order. All further fields are groups.
+enum ClaimField : std::uint8_t { issued_at, method_name, user_name, credential_id, fingerprint, scope_list, groups };
 
-struct FreeCipher {
-  void operator()(EVP_CIPHER_CTX* context) const { EVP_CIPHER_CTX_free(context); }
-};
+constexpr std::size_t max_signing_key_id = 64;
 
-unsigned char* bytes_of(std::string& text) {
-  return reinterpret_cast<unsigned char*>(text.data());
+std::int64_t unix_milliseconds(io::WallTime time) {
+  return std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch()).count();
 }
 
-// Encrypts or decrypts `box` in place. Decryption returns false if the key is wrong or the data was modified.
-bool apply_cipher(std::string_view key, std::string& box, bool seal) {
-  HANSA_ASSERT(key.size() == token_key_size && box.size() > head_size,
-               "the key size must be right and the text must not be empty");
-  const std::unique_ptr<EVP_CIPHER_CTX, FreeCipher> context(EVP_CIPHER_CTX_new());
-  unsigned char* const tag = bytes_of(box) + nonce_size;
-  unsigned char* const text = bytes_of(box) + head_size;
-  int done = 0;
-  int rest = 0;
-  return context != nullptr &&
-         EVP_CipherInit_ex(context.get(), EVP_aes_256_gcm(), nullptr,
-                           reinterpret_cast<const unsigned char*>(key.data()), bytes_of(box), seal ? 1 : 0) == 1 &&
-         (seal || EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_SET_TAG, tag_size, tag) == 1) &&
-         EVP_CipherUpdate(context.get(), text, &done, text, static_cast<int>(box.size() - head_size)) == 1 &&
-         EVP_CipherFinal_ex(context.get(), text + done, &rest) == 1 &&
-         (!seal || EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_GET_TAG, tag_size, tag) == 1);
+std::string token_signature(std::string_view signed_part, const SigningKey& key) {
+  return crypto::base64url_encode(crypto::hmac_sha256(crypto::hmac_sha256(key.secret, "hansa token"), signed_part));
 }
 
-std::int64_t seconds_of(io::WallTime time) {
-  return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
+template <class Number>
+std::optional<Number> whole_number(std::string_view text) {
+  Number value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
 }
 
-Error invalid_token(std::string_view problem) {
-  return make_error(ErrorCode::unauthenticated, Subject::request,
-                    "this token " + std::string(problem) + "; fetch another");
+// Returns no fields if `text` is malformed.
+std::vector<std::string> split_claims(std::string_view text) {
+  std::vector<std::string> fields;
+  while (!text.empty()) {
+    const std::size_t colon = text.find(':');
+    const auto length = whole_number<std::size_t>(text.substr(0, colon));
+    if (colon == std::string_view::npos || !length || *length > text.size() - colon - 1) return {};
+    fields.emplace_back(text.substr(colon + 1, *length));
+    text.remove_prefix(colon + 1 + *length);
+  }
+  return fields;
+}
+
+std::optional<Method> token_method(std::string_view name) {
+  for (const Method method : {Method::anonymous, Method::htpasswd, Method::ldap, Method::api_key, Method::session}) {
+    if (to_string(method) == name) return method;
+  }
+  return std::nullopt;
+}
+
+Result<TokenClaims> parse_claims(std::string_view encoded, io::WallTime now) {
+  auto fields = split_claims(crypto::base64url_decode(encoded).value_or(""));
+  if (fields.size() < groups) return unauthenticated_error("the token is malformed");
+  const auto issued = whole_number<std::int64_t>(fields[issued_at]);
+  const auto method = token_method(fields[method_name]);
+  if (!issued || !method) return unauthenticated_error("the token is malformed");
+  if (*issued < unix_milliseconds(now - token_lifetime - token_leeway)) {
+    return unauthenticated_error("the token has expired");
+  }
+  if (*issued > unix_milliseconds(now + token_leeway)) {
+    return unauthenticated_error("the token was issued in the future; check the clocks of the nodes");
+  }
+  return TokenClaims{
+      .identity = {.user = std::move(fields[user_name]),
+                   .groups = {std::make_move_iterator(fields.begin() + groups), std::make_move_iterator(fields.end())},
+                   .method = *method,
+                   .credential = std::move(fields[credential_id])},
+      .password_fingerprint = std::move(fields[fingerprint]),
+      .scope = std::move(fields[scope_list]),
+      .issued = io::WallTime(std::chrono::milliseconds(*issued))};
 }
 
 }  // namespace
 
-std::string seal_login(std::string_view key, std::string_view login, io::WallTime now, io::Random& random) {
-  std::string box(head_size, '\0');
-  random.fill(Bytes(reinterpret_cast<std::byte*>(box.data()), nonce_size));
-  box += std::to_string(seconds_of(now + token_lifetime + token_leeway)) + " " + std::string(login);
-  const bool sealed = apply_cipher(key, box, true);
-  HANSA_ASSERT(sealed, "AES-GCM of bytes in memory cannot fail");
-  std::string text((box.size() + 2) / 3 * 4 + 1, '\0');  // EVP_EncodeBlock appends a NUL.
-  text.resize(static_cast<std::size_t>(EVP_EncodeBlock(bytes_of(text), bytes_of(box), static_cast<int>(box.size()))));
-  return text;
+std::string sign_token(const TokenClaims& claims, const SigningKey& key) {
+  std::string text;
+  const auto add = [&text](std::string_view field) { text.append(std::to_string(field.size()) + ":").append(field); };
+  add(std::to_string(unix_milliseconds(claims.issued)));
+  add(to_string(claims.identity.method));
+  add(claims.identity.user);
+  add(claims.identity.credential);
+  add(claims.password_fingerprint);
+  add(claims.scope);
+  for (const auto& group : claims.identity.groups) add(group);
+  const std::string signed_part = std::string(token_prefix) + key.id + "." + crypto::base64url_encode(text);
+  return signed_part + "." + token_signature(signed_part, key);
 }
 
-Result<std::string> open_login(std::string_view key, std::string_view token, io::WallTime now) {
-  if (token.size() > max_authorization) return invalid_token("is too long");
-  std::optional<std::string> box = base64_decode(token);
-  if (!box || box->size() <= head_size || !apply_cipher(key, *box, false))
-    return invalid_token("was not issued by this registry");
-  const std::string text = box->substr(head_size);
-  std::int64_t until = 0;
-  std::from_chars(text.data(), text.data() + text.size(), until);
-  if (seconds_of(now) > until) return invalid_token("has expired");
-  return text.substr(text.find(' ') + 1);
+Result<std::string> key_id_of_token(std::string_view token) {
+  if (token.size() <= max_token && token.starts_with(token_prefix)) {
+    token.remove_prefix(token_prefix.size());
+    const std::size_t dot = token.find('.');
+    if (dot <= max_signing_key_id && dot != token.rfind('.')) return std::string(token.substr(0, dot));
+  }
+  return unauthenticated_error("the token is malformed");
+}
+
+Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, io::WallTime now) {
+  HANSA_TRY(const std::string key_id, key_id_of_token(token));
+  const std::string_view signed_part = token.substr(0, token.rfind('.'));
+  if (!crypto::equal_in_constant_time(token.substr(signed_part.size() + 1), token_signature(signed_part, key))) {
+    return unauthenticated_error("the token was not issued by this registry");
+  }
+  return parse_claims(signed_part.substr(token_prefix.size() + key_id.size() + 1), now);
 }
 
 }  // namespace hansa::auth

@@ -1,29 +1,40 @@
-// Bearer tokens, as in the token specification of the distribution project. They exist for docker, which sends a
-// password only if /v2/ returns 401, and then pulls anonymously only if the registry offers tokens.
-//
-// A token contains the Authorization field that requested it and an expiry time, encrypted with AES-256-GCM. Changing
-// or removing a password therefore invalidates its tokens. Cluster members share the key but need not have identical
-// password files. The wall clock affects only the expiry. All functions are thread-safe.
+// The format of Hansa's own bearer tokens: "hansa1.<key id>.<claims>.<signature>". The last two parts are base64url,
+// and the signature is an HMAC-SHA256 of everything before it. There is no algorithm field to confuse. The claims are
+// readable, and hold no password or key. Pure functions.
 #pragma once
 
+#include <chrono>
+#include <cstddef>
 #include <string>
 #include <string_view>
 
+#include "auth/access.h"
+#include "auth/signing_keys.h"
 #include "base/result.h"
-#include "io/random.h"
 #include "io/time.h"
 
 namespace hansa::auth {
 
-inline constexpr std::size_t token_key_size = 32;                        // In bytes.
-inline constexpr io::Duration token_lifetime = std::chrono::minutes(5);  // The lifetime reported to clients.
+inline constexpr std::string_view token_prefix = "hansa1.";
+// In bytes. It fits into a header line of 8 KiB, which is the default limit of common proxies.
+inline constexpr std::size_t max_token = 8000;
+inline constexpr std::chrono::seconds token_lifetime = std::chrono::minutes(5);  // The lifetime reported to clients.
 // Extra validity that allows for requests in transit and clock skew between nodes.
-inline constexpr io::Duration token_leeway = std::chrono::minutes(5);
+inline constexpr std::chrono::seconds token_leeway = std::chrono::minutes(5);
 
-// Returns a base64 token for `login`, which is an accepted Authorization field or empty for anonymous access.
-std::string seal_login(std::string_view key, std::string_view login, io::WallTime now, io::Random& random);
+struct TokenClaims {
+  Identity identity;                      // Without `claims`.
+  std::string password_fingerprint = {};  // See Login::password_fingerprint.
+  std::string scope = {};                 // See TokenScope::text().
+  io::WallTime issued = {};               // Kept to the millisecond.
+};
 
-// Returns the login in `token`. Fails with unauthenticated if the token has expired or was not sealed with `key`.
-Result<std::string> open_login(std::string_view key, std::string_view token, io::WallTime now);
+std::string sign_token(const TokenClaims& claims, const SigningKey& key);
+
+// Returns the id of the key that `token` names. Fails with unauthenticated if the token is malformed.
+Result<std::string> key_id_of_token(std::string_view token);
+
+// Fails with unauthenticated if the token is malformed, was not signed with `key`, or is not valid at `now`.
+Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, io::WallTime now);
 
 }  // namespace hansa::auth

@@ -25,8 +25,8 @@
 #include "io/asio/event_loops.h"
 #include "io/asio/posix_disk.h"
 #include "server/application.h"
-#include "server/auth_settings.h"
 #include "server/data_directory.h"
+#include "server/logins.h"
 #include "server/version.h"
 
 namespace hansa::cli {
@@ -121,7 +121,7 @@ int verify(const std::string& file) {
   if (!loaded) return fail(loaded.error());
   std::vector<std::string> warnings = loaded->warnings;
   // A missing file is only a warning, because verify may run on another machine than the server.
-  if (const std::string& path = loaded->http.htpasswd; !path.empty()) {
+  if (const std::string& path = loaded->http.auth.htpasswd; !path.empty()) {
     const auto users = server::read_htpasswd(path);
     if (!users) warnings.push_back(users.error().message);
     for (const auto& skipped : users ? users->warnings() : std::vector<std::string>()) {

@@ -10,6 +10,7 @@
 #include "pki/cluster_directory.h"
 #include "server/application.h"
 #include "server/data_directory.h"
+#include "server/node_options.h"
 
 namespace hansa::cli {
 namespace {

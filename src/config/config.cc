@@ -29,22 +29,6 @@ std::optional<http::TlsFiles> read_tls(const Reader& in, Problems& problems) {
   return tls;
 }
 
-void check_client_certificates(const Reader& in, const Http& http, Problems& problems) {
-  if (!in.has("http.auth.mtls")) return;
-  if (!http.client_certificates()) {
-    problems.error("http.auth.mtls", "needs http.tls.cert, http.tls.key and http.tls.cacert");
-  }
-  for (const auto& name : in.texts("http.auth.mtls.identityAttributes")) {
-    const std::string attribute = lower(name);
-    if (attribute == "commonname" || attribute == "cn") continue;
-    const bool known = attribute == "subject" || attribute == "dn" || attribute == "email" ||
-                       attribute == "rfc822name" || attribute == "uri" || attribute == "url" ||
-                       attribute == "dnsname" || attribute == "dns";
-    problems.error("http.auth.mtls.identityAttributes",
-                   "\"" + name + "\" is " + (known ? "not implemented yet" : "unknown") + "; use CommonName");
-  }
-}
-
 void read_port(const Reader& in, Http& http, Problems& problems) {
   const std::string text = in.text("http.port");
   const auto number = text.empty() ? std::optional<std::int64_t>(0) : parse_integer(text);
@@ -112,28 +96,17 @@ Http read_http(const Reader& in, Problems& problems) {
   }
   out.tls = read_tls(in, problems);
   out.limits = read_limits(in, problems);
-  out.htpasswd = in.text("http.auth.htpasswd.path");
-  if (in.has("http.auth.htpasswd") && out.htpasswd.empty()) {
-    problems.error("http.auth.htpasswd.path", "is missing; set it to the password file (htpasswd -B)");
-  }
-  constexpr std::int64_t longest_fail_delay = 3600;
-  const std::int64_t fail_delay = in.integer("http.auth.failDelay");
-  if (fail_delay < 0 || fail_delay > longest_fail_delay) {
-    problems.error("http.auth.failDelay", "must be from 0 to 3600 seconds");
-  } else {
-    out.fail_delay = std::chrono::seconds(fail_delay);
-  }
-  check_client_certificates(in, out, problems);
+  out.rate_limits = read_rate_limits(in, problems);
+  out.auth = read_auth(in, out, problems);
   check_session_driver(in, problems);
   out.policy = read_policy(in, problems);
-  const bool methods = !out.htpasswd.empty() || out.client_certificates();
-  if (out.policy && !methods && !out.policy->only_anonymous()) {
+  if (out.policy && !out.has_login() && !out.policy->only_anonymous()) {
     problems.error(
         "http.accessControl",
         "names users, but there is no way to log in; set http.auth.htpasswd.path, or use anonymousPolicy alone");
   }
   const bool mixed =
-      !out.htpasswd.empty() && out.policy && out.policy->admits_anonymous() && !out.policy->only_anonymous();
+      out.auth.has_passwords() && out.policy && out.policy->admits_anonymous() && !out.policy->only_anonymous();
   if (mixed && out.external_url.empty()) {
     problems.warn("http.externalUrl",
                   "is missing; without it docker requires a login even for anonymously readable images; set it to the "

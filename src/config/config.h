@@ -10,10 +10,12 @@
 #include "auth/policy.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "config/auth.h"
 #include "config/cluster.h"
 #include "config/limits.h"
 #include "config/storage.h"
 #include "config/sync.h"
+#include "http/server/rate_limits.h"
 #include "http/server/server.h"
 #include "io/time.h"
 
@@ -34,10 +36,11 @@ struct Http {
   std::optional<http::TlsFiles> tls;
   Limits limits;
   std::string realm = "Authorization Required";
-  std::string htpasswd;  // Path, or empty if unset.
-  io::Duration fail_delay{};
+  http::RateLimits rate_limits;
+  Auth auth;
   std::shared_ptr<const auth::ConfiguredPolicy> policy;  // Null without http.accessControl.
   bool client_certificates() const { return tls && !tls->client_ca.empty(); }
+  bool has_login() const { return auth.has_methods() || client_certificates(); }
 };
 
 struct Config {

@@ -1,6 +1,11 @@
 #include "config/limits.h"
 
+#include <algorithm>
+#include <array>
 #include <string>
+#include <string_view>
+
+#include "config/units.h"
 
 namespace hansa::config {
 namespace {
@@ -35,6 +40,30 @@ Limits read_limits(const Reader& in, Problems& problems) {
   out.upload_bytes = read_number(in, "http.limits.uploadBytes", 0, max_bytes, problems);
   out.upload_bytes_per_client =
       read_per_client(in, "http.limits.uploadBytesPerClient", out.upload_bytes, max_bytes, problems);
+  return out;
+}
+
+http::RateLimits read_rate_limits(const Reader& in, Problems& problems) {
+  constexpr std::array<std::string_view, 7> methods = {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"};
+  http::RateLimits out;
+  if (in.has("http.ratelimit.rate")) {
+    out.rate = static_cast<std::uint32_t>(read_number(in, "http.ratelimit.rate", 1, http::max_request_rate, problems));
+  }
+  const Value* list = in.find("http.ratelimit.methods");
+  if (list == nullptr) return out;
+  for (const Value& entry : list->items) {
+    const Value* name = entry.find("method");
+    const Value* text = entry.find("rate");
+    const auto method = std::ranges::find(methods, lower(name != nullptr ? name->text : ""), lower);
+    const std::int64_t rate = text != nullptr ? parse_integer(text->text).value_or(0) : 0;
+    if (method == methods.end()) {
+      problems.error("http.ratelimit.methods.method", "must be GET, HEAD, POST, PUT, PATCH, DELETE or OPTIONS");
+    } else if (rate < 1 || rate > http::max_request_rate) {
+      problems.error("http.ratelimit.methods.rate", "must be 1 to " + std::to_string(http::max_request_rate));
+    } else if (!out.methods.emplace(*method, static_cast<std::uint32_t>(rate)).second) {
+      problems.error("http.ratelimit.methods", "names " + std::string(*method) + " twice; remove one entry");
+    }
+  }
   return out;
 }
 

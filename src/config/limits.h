@@ -7,6 +7,7 @@
 #include "base/per_client_quota.h"
 #include "config/check.h"
 #include "config/reader.h"
+#include "http/server/rate_limits.h"
 #include "http/server/server.h"
 #include "registry/registry.h"
 
@@ -24,5 +25,8 @@ struct Limits {
 
 // Reads the section. A per-client limit defaults to three quarters of the total limit.
 Limits read_limits(const Reader& in, Problems& problems);
+
+// Reads http.ratelimit.
+http::RateLimits read_rate_limits(const Reader& in, Problems& problems);
 
 }  // namespace hansa::config

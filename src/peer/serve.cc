@@ -81,8 +81,8 @@ http::Response HttpPeers::respond(Reply reply, const std::string& nonce, std::sh
 io::Task<http::Response> HttpPeers::handle_call(http::Request* request) {
   auto call = read_call(*request);
   if (!call) co_return plain_error(failed, call.error());
-  const bool certified = !options_.tls || !options_.tls->requires_certificate ||
-                         (request->connection.tls && !request->connection.certificate_name.empty());
+  const bool certified =
+      !options_.tls || !options_.tls->requires_certificate || request->connection.certificate != nullptr;
   if (!certified || !has_valid_mac(*call, request->headers, secret())) {
     const Error error = make_error(ErrorCode::unauthenticated, "the request is not from a member of this cluster");
     co_return respond({.status = unauthorized, .text = error_text(error), .body = false}, call->nonce);

@@ -9,22 +9,22 @@
 #include <array>
 #include <cerrno>
 #include <cstdlib>
-#include <fstream>
-#include <sstream>
+#include <functional>
+#include <iterator>
 
 #include "api/api.h"
+#include "api/cluster_operations.h"
 #include "api/distribution/distribution.h"
 #include "config/units.h"
 #include "importer/import.h"
 #include "io/asio/posix_disk.h"
 #include "io/asio/scheduling.h"
-#include "node/reserve.h"
-#include "server/auth_settings.h"
 #include "server/bucket_bootstrap.h"
 #include "server/close_scope.h"
 #include "server/cluster_bootstrap.h"
 #include "server/data_directory.h"
 #include "server/node_numbers.h"
+#include "server/node_options.h"
 #include "server/service_manager.h"
 #include "server/socket_activation.h"
 #include "server/start_pages.h"
@@ -99,22 +99,6 @@ void block_signals() {
   ::signal(SIGPIPE, SIG_IGN);
 }
 
-node::Options node_options(const config::Config& config) {
-  node::Options options;
-  options.root = node_directory(config);
-  options.gc = config.storage.gc;
-  options.gc_delay = config.storage.gc_delay;
-  options.gc_interval = config.storage.gc_interval;
-  options.gc_window = config.storage.gc_window;
-  options.untagged_grace = config.storage.retention.delay;
-  options.retention = config.storage.retention.rules;
-  options.verify_every = config.storage.verify_every;
-  options.scrub_interval = config.scrub_interval.value_or(io::Duration::zero());
-  options.reserve = node::default_reserve;
-  options.displaced = [] { std::_Exit(EXIT_FAILURE); };
-  return options;
-}
-
 Application::Application(config::Config config, io::Clock& clock, ServerLog& log, std::string join)
     : config_(std::move(config)),
       directory_(node_directory(config_)),
@@ -143,7 +127,7 @@ Result<void> Application::start() {
   disk_ = io::asio::posix_disk();
   const auto member = is_member(*disk_, config_, join_);
   limits_ = find_limits(config_.http.limits, config_.storage.bucket || (member && *member), log_);
-  HANSA_TRY(auto settings, auth_settings(config_, log_));
+  if (const auto& path = config_.http.auth.htpasswd; !path.empty()) HANSA_CHECK(read_htpasswd(path));  // Fail early.
   loops_ = std::make_unique<io::asio::EventLoops>();
   mirroring_ = std::make_unique<Mirroring>(Mirroring::Ports{*disk_, clock_, *random_, *loops_, log_});
   mirroring_->set_access(config_.http);
@@ -151,7 +135,8 @@ Result<void> Application::start() {
   HANSA_CHECK(check_data_directory(config_));
   HANSA_CHECK(answer_during_startup());
   HANSA_CHECK(start_node());
-  authenticator_ = std::make_unique<auth::BasicAuthenticator>(clock_, *random_, std::move(settings), node_->secret());
+  logins_ = std::make_unique<Logins>(clock_, *random_, *loops_, log_, audit_.get(), *node_);
+  HANSA_CHECK(logins_->configure(config_));
   if (!config_.storage.bucket) HANSA_CHECK(import_layouts());
   if (node_->status().repositories > 0) {
     startup_.set_activity("importing zot's download counts");
@@ -292,7 +277,7 @@ void Application::serve_api() {
       .version = std::string(version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
   api::Services services{.registry = node_->mirror()->registry(),
-                         .authenticator = *authenticator_,
+                         .authenticator = logins_->authenticator(),
                          .metrics = *metrics_,
                          .log = log_,
                          .clock = clock_,
@@ -302,13 +287,17 @@ void Application::serve_api() {
                          .options = {.allow_origin = config_.http.allow_origin,
                                      .metrics_path = config_.metrics_path,
                                      .external_url = config_.http.external_url,
-                                     .node = cluster_ ? cluster_->node_id() : std::string()},
+                                     .node = cluster_ ? cluster_->node_id() : std::string(),
+                                     .rate_limits = config_.http.rate_limits},
                          .cluster = [this] { return node_->cluster_status(); },
                          .audit = audit_.get()};
   hydrate_blobs_ = config_.storage.hydrate_blobs;
   services.hydrate_blobs = [this] { return hydrate_blobs_.load(); };
+  std::vector<api::Route> routes = api::distribution::routes();
+  std::ranges::move(logins_->routes(), std::back_inserter(routes));
+  routes.push_back(api::cluster_operation_route(std::bind_front(&node::Node::cluster_operation, node_.get())));
   ready_ = true;
-  startup_.finish(api::make_handler(std::move(services), api::distribution::routes()));
+  startup_.finish(api::make_handler(std::move(services), std::move(routes)));
 }
 
 Result<void> Application::listen() {
@@ -371,6 +360,7 @@ Result<void> Application::open_admin_socket() {
 metrics::NodeNumbers Application::numbers() {
   metrics::NodeNumbers out = node_numbers(*node_);
   mirroring_->add_numbers(*node_, out);
+  logins_->add_numbers(out);
   out.certificate_expiries = certificates_.all();
   if (cluster_) cluster_->add_numbers(out);
   if (const http::Server* server = listening_.load()) {
@@ -480,11 +470,13 @@ void Application::stop() {
   listening_ = nullptr;
   close_admin_socket();
   if (cluster_) cluster_->stop_listening();
+  if (logins_) logins_->stop();
   if (node_) io::asio::run_and_wait(loops_->executor(0), stop_node(node_.get()));
   if (cluster_) cluster_->close_peers();
   if (loops_) loops_->stop();
   // The server's handler refers to the node, so destroy the server first.
   server_.reset();
+  logins_.reset();
   node_.reset();
   mirroring_.reset();
   if (cluster_) cluster_->stop();

@@ -18,7 +18,6 @@
 
 #include "admin/admin_socket.h"
 #include "api/startup.h"
-#include "auth/basic_authenticator.h"
 #include "config/config.h"
 #include "http/server/server.h"
 #include "io/asio/event_loops.h"
@@ -29,6 +28,7 @@
 #include "node/node.h"
 #include "server/certificate_expiries.h"
 #include "server/log.h"
+#include "server/logins.h"
 #include "server/member_bootstrap.h"
 #include "server/mirroring.h"
 #include "server/open_files.h"
@@ -38,9 +38,6 @@ namespace hansa::server {
 
 // Blocks SIGINT, SIGTERM and SIGHUP in this thread and in all threads that it starts later, and ignores SIGPIPE.
 void block_signals();
-
-// Translates a configuration into the options of a node.
-node::Options node_options(const config::Config& config);
 
 class Application {
  public:
@@ -100,7 +97,7 @@ class Application {
   std::atomic<bool> failed_ = false;
   std::unique_ptr<Mirroring> mirroring_;
   std::unique_ptr<node::Node> node_;
-  std::unique_ptr<auth::BasicAuthenticator> authenticator_;
+  std::unique_ptr<Logins> logins_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;
   std::atomic<bool> ready_ = false;
   io::MonotonicTime extend_from_;            // When to ask the service manager for more startup time next.

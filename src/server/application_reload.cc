@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "server/application.h"
-#include "server/auth_settings.h"
 #include "server/cluster_settings.h"
 
 namespace hansa::server {
@@ -17,12 +16,14 @@ bool needs_restart(const config::Config& a, const config::Config& b) {
       tls(a).certificate == tls(b).certificate && tls(a).key == tls(b).key && tls(a).client_ca == tls(b).client_ca;
   config::Storage storage = b.storage;
   storage.hydrate_blobs = a.storage.hydrate_blobs;
-  return a.storage != storage || a.http.address != b.http.address || a.http.port != b.http.port ||
-         a.http.allow_origin != b.http.allow_origin || a.http.external_url != b.http.external_url ||
-         a.http.transfer_timeout != b.http.transfer_timeout || a.http.limits != b.http.limits || !same_tls ||
-         a.log_output != b.log_output || a.audit_output != b.audit_output || a.metrics_path != b.metrics_path ||
-         a.scrub_interval != b.scrub_interval || a.http.shutdown_timeout != b.http.shutdown_timeout ||
-         a.cluster != b.cluster;
+  config::Auth auth = a.http.auth;
+  auth.adopt_reloadable(b.http.auth);
+  return a.storage != storage || auth != b.http.auth || a.http.rate_limits != b.http.rate_limits ||
+         a.http.address != b.http.address || a.http.port != b.http.port || a.http.allow_origin != b.http.allow_origin ||
+         a.http.external_url != b.http.external_url || a.http.transfer_timeout != b.http.transfer_timeout ||
+         a.http.limits != b.http.limits || !same_tls || a.log_output != b.log_output ||
+         a.audit_output != b.audit_output || a.metrics_path != b.metrics_path || a.scrub_interval != b.scrub_interval ||
+         a.http.shutdown_timeout != b.http.shutdown_timeout || a.cluster != b.cluster;
 }
 
 // Returns whether applying `fresh` without a restart would remove all access rules, admit all clients, or lock out all
@@ -30,9 +31,11 @@ bool needs_restart(const config::Config& a, const config::Config& b) {
 // may lack any of these sections.
 bool auth_change_needs_restart(const config::Http& now, const config::Http& fresh) {
   if (now.policy != nullptr && fresh.policy == nullptr) return true;
-  if (!fresh.htpasswd.empty() || now.client_certificates()) return false;
-  const bool had_login = !now.htpasswd.empty();
-  return had_login && (fresh.policy == nullptr || fresh.client_certificates());
+  config::Auth applied = now.auth;
+  applied.adopt_reloadable(fresh.auth);
+  if (applied.has_methods() || now.client_certificates()) return false;
+  const bool had_login = now.auth.has_methods();
+  return had_login && (fresh.policy == nullptr || fresh.has_login());
 }
 
 // Returns the shared settings that a reload can change. The value of an absent one is empty.
@@ -62,7 +65,8 @@ bool Application::reload_sync(const config::Sync& sync) {
 }
 
 void Application::watch_files() {
-  watch_->add({config_.file, config_.http.htpasswd});
+  watch_->add({config_.file});
+  watch_->add(config_.http.auth.watched_files());
   if (config_.http.tls) {
     watch_->add({config_.http.tls->certificate, config_.http.tls->key, config_.http.tls->client_ca});
   }
@@ -88,8 +92,7 @@ void Application::reload() {
       } else {
         config_.http.policy = fresh->http.policy;
         config_.http.realm = fresh->http.realm;
-        config_.http.htpasswd = fresh->http.htpasswd;
-        config_.http.fail_delay = fresh->http.fail_delay;
+        config_.http.auth.adopt_reloadable(fresh->http.auth);
       }
       hydrate_blobs_ = config_.storage.hydrate_blobs = fresh->storage.hydrate_blobs;
       config_.log_level = fresh->log_level;
@@ -99,12 +102,12 @@ void Application::reload() {
     }
   }
   watch_files();  // The password file may have a new path. Watch it before reading it.
-  if (auto settings = auth_settings(config_, log_)) {
-    authenticator_->replace(std::move(*settings));
+  if (const auto configured = logins_->configure(config_)) {
     mirroring_->set_access(config_.http);
   } else {
     all_read = false;
-    log_.error("failed to reload the password file; keeping the previous users", {{"error", settings.error().message}});
+    log_.error("failed to reload the authentication settings; keeping the previous users",
+               {{"error", configured.error().message}});
   }
   if (config_.http.tls) {
     const auto reloaded = server_->reload_tls();

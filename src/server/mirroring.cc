@@ -97,7 +97,7 @@ Result<void> Mirroring::configure(const config::Sync& sync) {
 void Mirroring::set_access(const config::Http& http) {
   const MutexLock guard(mutex_);
   policy_ = http.policy;
-  has_login_ = !http.htpasswd.empty() || http.client_certificates();
+  has_login_ = http.has_login();
 }
 
 bool Mirroring::is_public(const oci::RepositoryName& repository) const {

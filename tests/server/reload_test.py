@@ -70,7 +70,7 @@ class Reload(ht.TestCase):
     def test_users_are_reloaded_when_their_directory_is_recreated(self):
         server, home = self.linked_server()
         shutil.rmtree(home / '1')
-        self.until(lambda: 'failed to reload the password file' in server.log())
+        self.until(lambda: 'failed to reload the authentication settings' in server.log())
         for word in ('first', 'second'):
             (home / '1').mkdir(exist_ok=True)
             ht.htpasswd(home / '1/htpasswd', {'alice': word})
@@ -95,7 +95,7 @@ class Reload(ht.TestCase):
     def test_missing_password_file_keeps_the_previous_users(self):
         server = self.server(users={'alice': 'old'})
         (server.directory / 'htpasswd').unlink()
-        self.until(lambda: 'failed to reload the password file' in server.log())
+        self.until(lambda: 'failed to reload the authentication settings' in server.log())
         self.assertEqual(self.status(server, 'alice:old'), 200)
         ht.htpasswd(server.directory / 'htpasswd', {'alice': 'fresh'})
         self.until(lambda: self.status(server, 'alice:fresh') == 200)

@@ -31,24 +31,31 @@ class FakeAuthenticator final : public auth::Authenticator {
  public:
   std::shared_ptr<FakePolicy> rights = std::make_shared<FakePolicy>();
   bool on = false;
-  bool tokens = false;  // Whether challenges ask for a bearer token.
   auth::Credentials last;
-  io::Task<Result<auth::Access>> authenticate(auth::Credentials credentials) override {
+  io::Task<Result<auth::Admission>> authenticate(const auth::Credentials& credentials) override {
     last = credentials;
-    if (!credentials.authorization) {
-      if (!on || rights->anonymous_reads) co_return auth::Access({}, rights);
+    const std::string user = credentials.authorization.value_or("");
+    if (!credentials.authorization && on && !rights->anonymous_reads) {
       co_return make_error(ErrorCode::unauthenticated, "no credentials were sent");
     }
-    if (*credentials.authorization != "alice" && *credentials.authorization != "bob") {
+    if (credentials.authorization && user != "alice" && user != "bob") {
       co_return make_error(ErrorCode::unauthenticated, "wrong password");
     }
-    co_return auth::Access({.user = *credentials.authorization, .groups = {}}, rights);
+    const auth::Identity identity{.user = user, .groups = {}};
+    const bool admin = user == "alice";
+    co_return auth::Admission{
+        .access = auth::Access(identity, rights),
+        .login = {.identity = identity},
+        .privileges = {.account = !user.empty(), .metrics = !on || admin, .status = !on || admin, .admin = admin}};
   }
   bool enabled() const override { return on; }
-  std::string challenge() const override { return R"(Basic realm="here")"; }
-  bool wants_token(const auth::Credentials&) const override { return tokens; }
-  Result<std::string> token(std::string_view login) const override { return "of " + std::string(login); }
-  bool may_read_metrics(const auth::Identity& identity) const override { return !on || identity.user == "alice"; }
+  std::string challenge(const auth::Credentials&, auth::Refusal) const override { return R"(Basic realm="here")"; }
+  io::Task<Result<auth::IssuedToken>> issue_token(const auth::Admission& caller,
+                                                  std::vector<std::string> scopes) override {
+    std::string token = "of " + caller.login.identity.user;
+    for (const auto& scope : scopes) token += " for " + scope;
+    co_return auth::IssuedToken{.token = token, .expires_in = std::chrono::minutes(5)};
+  }
 };
 
 class RecordingLog final : public Logger {
@@ -110,7 +117,7 @@ class Fixture {
     request.chunked = chunked;
     if (!chunked && !body.empty()) request.content_length = body.size();
     request.connection.client = "192.0.2.1";
-    request.connection.certificate_name = "carol";
+    request.connection.certificate = std::make_shared<ClientCertificate>(ClientCertificate{.common_name = "carol"});
     io::MemorySource source(as_bytes(body));
     request.body = &source;
     return sim::run(world, executor, handler(request));

@@ -330,7 +330,7 @@ class CurlTlsTest : public CurlClientTest {
   }
   static io::Task<Response> name_client(Request& request) {
     Response response;
-    response.body = "hello " + request.connection.certificate_name;
+    response.body = "hello " + (request.connection.certificate ? request.connection.certificate->common_name : "");
     co_return response;
   }
   TestServer start() {

@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/client_certificate.h"
 #include "base/result.h"
 #include "io/byte_source.h"
 #include "io/task.h"
@@ -53,8 +54,8 @@ struct Connection {
   std::string client;  // The remote IP address. IPv4 is in dotted form, even on a dual-stack listener.
   std::uint16_t client_port = 0;
   bool tls = false;
-  // The common name of the client certificate, verified against TlsFiles::client_ca. Empty if the client sent none.
-  std::string certificate_name;
+  // The client certificate, verified against TlsFiles::client_ca. Null if the client sent none.
+  std::shared_ptr<const ClientCertificate> certificate;
 };
 
 struct Request {

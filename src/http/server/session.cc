@@ -56,7 +56,7 @@ io::Task<void> serve_session(LoopState& loop, Accepted accepted) {
 Session::Session(LoopState& loop, Accepted accepted)
     : loop_(loop),
       channel_(loop, accepted.descriptor),
-      peer_{.client = std::move(accepted.client), .client_port = accepted.port, .tls = false, .certificate_name = {}},
+      peer_{.client = std::move(accepted.client), .client_port = accepted.port, .tls = false, .certificate = {}},
       network_(std::move(accepted.network)),
       admission_(accepted.admission) {
   entry_ = loop_.enter_session(*this);
@@ -118,8 +118,8 @@ io::Task<bool> Session::handshake() {
     if (wake != Wake::ready) co_return false;
   }
   peer_.tls = true;
-  peer_.certificate_name = stream.certificate_name();
-  if (!peer_.certificate_name.empty()) verified_by_ = context;
+  peer_.certificate = stream.client_certificate();
+  if (peer_.certificate) verified_by_ = context;
   co_return true;
 }
 

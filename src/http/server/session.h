@@ -66,7 +66,7 @@ class Session {
   LoopState::Sessions::iterator entry_;
   Connection peer_;
   std::string network_;
-  std::shared_ptr<TlsContext> verified_by_;  // The context that verified peer_.certificate_name. Null if that is empty.
+  std::shared_ptr<TlsContext> verified_by_;  // The context that verified peer_.certificate. Null if that is null.
   std::uint64_t answered_ = 0;
   std::uint32_t pipelined_ = 0;  // Pipelined requests served without waiting.
   End end_ = End::close;

@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "http/transport/peer_certificate.h"
+
 namespace hansa::http {
 namespace {
 
@@ -58,8 +60,8 @@ Step Stream::handshake() {
   return tls_step(result);
 }
 
-std::string Stream::certificate_name() const {
-  return client_certificate_name(session_);
+std::shared_ptr<const ClientCertificate> Stream::client_certificate() const {
+  return verified_client_certificate(session_);
 }
 
 std::string Stream::verify_failure() const {

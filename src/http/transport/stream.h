@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/client_certificate.h"
 #include "http/transport/socket.h"
 #include "http/transport/tls.h"
 
@@ -42,7 +43,7 @@ class Stream {
   // Starts a TLS session. See TlsContext::open for `identity`.
   Result<void> start_tls(std::shared_ptr<TlsContext> context, const std::string& identity = {});
   Step handshake();  // Advances the handshake. Returns `moved` when it is complete.
-  std::string certificate_name() const;
+  std::shared_ptr<const ClientCertificate> client_certificate() const;  // Null if there is no verified one.
   bool is_trusted_by(const TlsContext& context) const { return context.trusts_client_of(session_); }
   // Returns why the remote certificate was rejected, or an empty string if it was accepted or there is no TLS.
   std::string verify_failure() const;

@@ -169,19 +169,4 @@ bool TlsContext::trusts_client_of(const ssl_st* session) const {
   return good;
 }
 
-std::string client_certificate_name(ssl_st* session) {
-  const X509* certificate = SSL_get0_peer_certificate(session);
-  if (certificate == nullptr || SSL_get_verify_result(session) != X509_V_OK) return {};
-  const X509_NAME* subject = X509_get_subject_name(certificate);
-  int index = -1;  // Use the last common name, as zot does. Directory services put container names before it.
-  for (int at = -1; (at = X509_NAME_get_index_by_NID(subject, NID_commonName, at)) >= 0;) index = at;
-  if (index < 0) return {};
-  unsigned char* text = nullptr;
-  const int length = ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
-  if (length < 0) return {};
-  std::string name(reinterpret_cast<const char*>(text), static_cast<std::size_t>(length));
-  OPENSSL_free(text);
-  return name;
-}
-
 }  // namespace hansa::http

@@ -54,9 +54,6 @@ class TlsContext {
   std::string pinned_;  // The raw SHA-256 of the pinned CA. OpenSSL's verify callback reads it.
 };
 
-// Returns the common name of the verified client certificate, or an empty string if there is none.
-std::string client_certificate_name(ssl_st* session);
-
 // Helpers shared by tls.cc and tls_client.cc.
 Result<void> harden_tls(ssl_ctx_st* context);
 Result<void> check_tls_file(std::string_view what, const std::string& path);

@@ -75,7 +75,8 @@ class TlsClient final : public Client {
 
 io::Task<Response> who(Request& request) {
   Response response;
-  response.body = std::string(request.connection.tls ? "tls:" : "plain:") + request.connection.certificate_name;
+  response.body = std::string(request.connection.tls ? "tls:" : "plain:") +
+                  (request.connection.certificate ? request.connection.certificate->common_name : "");
   co_return response;
 }
 

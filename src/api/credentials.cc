@@ -1,0 +1,55 @@
+#include "api/credentials.h"
+
+#include <string>
+
+#include "api/external_url.h"
+#include "http/server/client_network.h"
+
+namespace hansa::api {
+namespace {
+
+auth::Target target_of(const http::Request& request, Need need, const oci::RepositoryName& repository) {
+  using Kind = auth::Target::Kind;
+  if (!repository.text().empty()) {
+    const auth::Action action = need == Need::push     ? auth::Action::create
+                                : need == Need::remove ? auth::Action::remove
+                                                       : auth::Action::read;
+    return {.kind = Kind::repository, .repository = repository.text(), .action = action};
+  }
+  if (need == Need::metrics) return {.kind = Kind::metrics};
+  const auto& path = request.segments;
+  if (path.size() != 2 || path[0] != "v2") return {};
+  return {.kind = path[1].empty() ? Kind::ping : path[1] == "_catalog" ? Kind::catalog : Kind::other};
+}
+
+// A page of another site can make the browser send cookies, but it cannot add the header of the web interface without
+// a preflight, nor forge Sec-Fetch-Site. Without the header, only reads that the browser vouches for use the session,
+// such as the cluster page.
+bool may_use_cookies(const http::Request& request, const Cors& cors, bool from_ui) {
+  if (is_from_other_origin(cors, request)) return false;
+  return from_ui || (only_reads(request.method) && request.headers.get("Sec-Fetch-Site"));
+}
+
+}  // namespace
+
+auth::Credentials credentials_of(const http::Request& request, const Cors& cors, Need need,
+                                 const oci::RepositoryName& repository) {
+  auth::Credentials credentials;
+  const auto fields = request.headers.all("Authorization");
+  if (!fields.empty()) credentials.authorization = std::string(fields.front());
+  credentials.several = fields.size() > 1;
+  credentials.from_ui = request.headers.get("X-ZOT-API-CLIENT") == "zot-ui";
+  const auto cookies = request.headers.all("Cookie");
+  if (!cookies.empty() && may_use_cookies(request, cors, credentials.from_ui)) {
+    for (const auto field : cookies) credentials.cookies.append(credentials.cookies.empty() ? "" : "; ").append(field);
+  }
+  credentials.certificate = request.connection.certificate;
+  credentials.client = http::client_network(request.connection.client);
+  credentials.target = target_of(request, need, repository);
+  credentials.address = request.connection.client;
+  credentials.user_agent = std::string(request.headers.get("User-Agent").value_or(""));
+  credentials.tls = client_uses_tls(request);
+  return credentials;
+}
+
+}  // namespace hansa::api

@@ -1,0 +1,168 @@
+#include "auth/chain.h"
+
+#include <string_view>
+#include <utility>
+
+#include "auth/admission.h"
+#include "auth/challenge.h"
+#include "auth/htpasswd_verifier.h"
+#include "auth/own_tokens.h"
+#include "auth/password_method.h"
+#include "io/wait.h"
+
+namespace hansa::auth {
+namespace {
+
+std::optional<std::string_view> bearer_token_of(const Credentials& credentials) {
+  return credentials.authorization ? after_scheme(*credentials.authorization, "bearer") : std::nullopt;
+}
+
+bool has_own_token(const Credentials& credentials) {
+  return bearer_token_of(credentials).value_or("").starts_with(token_prefix);
+}
+
+std::vector<std::shared_ptr<PasswordVerifier>> verifiers_in_order(std::shared_ptr<PasswordVerifier> htpasswd,
+                                                                  const AuthSettings& settings) {
+  auto all = settings.verifiers;
+  if (htpasswd) all.insert(all.begin(), std::move(htpasswd));
+  return all;
+}
+
+}  // namespace
+
+class Chain::Methods {
+ public:
+  Methods(const Chain& chain, AuthSettings from, std::shared_ptr<HtpasswdVerifier> file)
+      : settings(std::move(from)),
+        htpasswd(std::move(file)),
+        tokens(settings, htpasswd.get(), chain.clock_),
+        passwords_(verifiers_in_order(htpasswd, settings), chain.clock_, chain.key_, chain.audit_) {}
+
+  io::Task<Result<Admission>> authenticate(const Credentials& credentials) {
+    if (credentials.several) co_return unauthenticated_error("there is more than one Authorization field");
+    if (!settings.has_methods()) co_return admit(settings, credentials, {});
+    if (has_own_token(credentials)) co_return co_await by_own_token(credentials);
+    if (has_authorization(credentials)) {
+      HANSA_CO_TRY(std::optional<Login> login, co_await by_authorization(credentials));
+      if (login) co_return co_await admit_with_session(credentials, *std::move(login));
+    }
+    HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
+    if (login) co_return admit(settings, credentials, *std::move(login));
+    if (has_authorization(credentials)) co_return unauthenticated_error("no method accepts this authentication scheme");
+    if (!admits_anonymous(settings, credentials.target) || must_be_asked_to_log_in(settings, credentials)) {
+      co_return unauthenticated_error("no credentials were sent");
+    }
+    co_return admit(settings, credentials, {});
+  }
+
+  const AuthSettings settings;
+  const std::shared_ptr<HtpasswdVerifier> htpasswd;  // May be null.
+  const OwnTokens tokens;
+
+ private:
+  io::Task<Result<Admission>> by_own_token(const Credentials& credentials) {
+    HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*bearer_token_of(credentials)));
+    if (!token.login.identity.anonymous()) co_return admit(settings, credentials, std::move(token.login), token.scope);
+    // An anonymous token shows only that the client has been asked to log in. It neither grants nor limits anything.
+    HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
+    if (!login && !admits_anonymous(settings, credentials.target)) {
+      co_return unauthenticated_error("the token is anonymous");
+    }
+    co_return admit(settings, credentials, std::move(login).value_or(Login{}));
+  }
+
+  io::Task<Verdict> by_authorization(const Credentials& credentials) {
+    if (settings.token_methods.empty() || !bearer_token_of(credentials)) {
+      co_return co_await passwords_.authenticate(credentials);
+    }
+    for (const auto& method : settings.token_methods) {
+      Verdict verdict = co_await method->authenticate(credentials);
+      if (!verdict || *verdict) co_return verdict;
+    }
+    co_return unauthenticated_error("the token is not from a configured issuer");
+  }
+
+  io::Task<Verdict> by_cookie_or_certificate(const Credentials& credentials) {
+    if (settings.sessions && !credentials.cookies.empty()) {
+      Verdict verdict = co_await settings.sessions->authenticate(credentials);
+      if (!verdict || *verdict) co_return verdict;
+    }
+    if (!settings.certificates || !credentials.certificate) co_return std::nullopt;
+    co_return co_await settings.certificates->authenticate(credentials);
+  }
+
+  // The web interface sends a password once, and its cookie from then on.
+  io::Task<Result<Admission>> admit_with_session(const Credentials& credentials, Login login) {
+    Admission admission = admit(settings, credentials, std::move(login));
+    const Method method = admission.login.identity.method;
+    if (credentials.from_ui && settings.sessions && (method == Method::htpasswd || method == Method::ldap)) {
+      HANSA_CO_TRY(admission.set_cookies, co_await settings.sessions->start(admission.login, credentials));
+    }
+    co_return admission;
+  }
+
+  PasswordMethod passwords_;
+};
+
+Chain::Chain(io::Clock& clock, io::Random& random, Logger& log, Audit audit, AuthSettings settings)
+    : clock_(clock), log_(log), audit_(audit), key_(random.hex(32)) {
+  replace(std::move(settings));
+}
+
+void Chain::replace(AuthSettings settings) {
+  if (!settings.signing_keys) {
+    settings.signing_keys = std::make_shared<FixedSigningKey>(SigningKey{.id = "process", .secret = key_});
+  }
+  std::shared_ptr<HtpasswdVerifier> htpasswd;
+  const auto previous = current();
+  if (settings.users) {
+    htpasswd = std::make_shared<HtpasswdVerifier>(*settings.users, key_, clock_.wall(),
+                                                  previous ? previous->htpasswd.get() : nullptr);
+  }
+  auto next = std::make_shared<Methods>(*this, std::move(settings), std::move(htpasswd));
+  const MutexLock lock(mutex_);
+  current_ = std::move(next);
+}
+
+std::shared_ptr<Chain::Methods> Chain::current() const {
+  const MutexLock lock(mutex_);
+  return current_;
+}
+
+io::Task<Result<Admission>> Chain::authenticate(const Credentials& credentials) {
+  const auto methods = current();
+  Result<Admission> admission = co_await methods->authenticate(credentials);
+  if (admission || admission.error().code != ErrorCode::unauthenticated) co_return admission;
+  if (!has_authorization(credentials)) co_return unauthenticated_error("authentication required");
+  log_.info("refused credentials", {{"client", credentials.address}, {"reason", admission.error().message}});
+  // Hansa's own tokens cannot be guessed, and expire in the normal course of a long transfer.
+  if (methods->settings.fail_delay > io::Duration::zero() && !has_own_token(credentials)) {
+    HANSA_CO_CHECK(co_await io::sleep_for(methods->settings.fail_delay));
+  }
+  co_return unauthenticated_error("the credentials are wrong or no longer valid");
+}
+
+bool Chain::enabled() const {
+  return current()->settings.has_methods();
+}
+
+std::string Chain::challenge(const Credentials& credentials, Refusal refusal) const {
+  return challenge_for(current()->settings, credentials, refusal);
+}
+
+io::Task<Result<IssuedToken>> Chain::issue_token(const Admission& caller, std::vector<std::string> scopes) {
+  const auto methods = current();
+  co_return co_await methods->tokens.issue(caller, scopes);
+}
+
+std::vector<std::string> Chain::configured_groups(const std::string& user) const {
+  const auto policy = current()->settings.policy;
+  return policy ? policy->groups_of(user) : std::vector<std::string>();
+}
+
+std::optional<std::string> Chain::password_fingerprint(const std::string& user) const {
+  const auto htpasswd = current()->htpasswd;
+  return htpasswd ? htpasswd->fingerprint(user) : std::nullopt;
+}
+
+}  // namespace hansa::auth

@@ -1,0 +1,46 @@
+#include "auth/htpasswd_verifier.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "crypto/base64.h"
+#include "crypto/digest.h"
+#include "crypto/mac.h"
+#include "io/wait.h"
+
+namespace hansa::auth {
+
+HtpasswdVerifier::HtpasswdVerifier(Htpasswd file, std::string key, io::WallTime now, const HtpasswdVerifier* previous)
+    : file_(std::move(file)), key_(std::move(key)) {
+  constexpr std::size_t fingerprint_size = 9;  // In bytes. Guesses cannot be tested against it without the salt.
+  for (const auto& [user, hash] : file_.hashes()) {
+    Entry entry{.fingerprint = crypto::base64url_encode(crypto::sha256(hash).substr(0, fingerprint_size)),
+                .since = now};
+    if (previous != nullptr && previous->fingerprint(user) == entry.fingerprint) entry = previous->entries_.at(user);
+    entries_.emplace(user, std::move(entry));
+  }
+}
+
+io::Task<Verdict> HtpasswdVerifier::verify(const UserPassword& sent) {
+  // Derive the decoy hash from the name alone. Timing that varied with the password would reveal an unknown user.
+  std::uint64_t salt = 0;
+  for (const char c : crypto::hmac_sha256(key_, sent.user).substr(0, 8)) {
+    salt = salt << 8U | static_cast<unsigned char>(c);
+  }
+  auto hash = [this, &sent, salt] { return file_.verify(sent.user, sent.password, salt); };
+  if (!co_await io::blocking(io::Pool::auth, std::move(hash))) co_return std::nullopt;
+  co_return Login{.identity = {.user = sent.user, .groups = {}, .method = Method::htpasswd},
+                  .password_fingerprint = entries_.at(sent.user).fingerprint};
+}
+
+std::optional<std::string> HtpasswdVerifier::fingerprint(const std::string& user) const {
+  const auto found = entries_.find(user);
+  return found == entries_.end() ? std::nullopt : std::optional(found->second.fingerprint);
+}
+
+bool HtpasswdVerifier::still_holds(const std::string& user, const std::string& fingerprint, io::WallTime time) const {
+  const auto found = entries_.find(user);
+  return found != entries_.end() && (found->second.fingerprint == fingerprint || found->second.since < time);
+}
+
+}  // namespace hansa::auth

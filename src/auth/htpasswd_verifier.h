@@ -1,0 +1,46 @@
+// Checks passwords against an htpasswd file, and knows since when each entry has been in force.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "auth/htpasswd.h"
+#include "auth/method.h"
+#include "io/time.h"
+
+namespace hansa::auth {
+
+inline constexpr std::size_t max_password_checks = 256;
+inline constexpr io::Duration password_cache_ttl = std::chrono::minutes(5);
+
+// Immutable and thread-safe.
+class HtpasswdVerifier final : public PasswordVerifier {
+ public:
+  // `key` is a secret that must not change on a reload. `previous` is the verifier that this one replaces, or null.
+  HtpasswdVerifier(Htpasswd file, std::string key, io::WallTime now, const HtpasswdVerifier* previous);
+
+  io::Task<Verdict> verify(const UserPassword& sent) override;
+  std::optional<CheckLimits> limits() const override { return CheckLimits{password_cache_ttl, max_password_checks}; }
+
+  // See UserDirectory::password_fingerprint().
+  std::optional<std::string> fingerprint(const std::string& user) const;
+  // Returns true if a login at `time` against the entry `fingerprint` still holds. Another node may have hashed the
+  // same password with another salt, so a different entry is accepted if this node has had its own since before `time`.
+  bool still_holds(const std::string& user, const std::string& fingerprint, io::WallTime time) const;
+
+ private:
+  struct Entry {
+    std::string fingerprint;
+    io::WallTime since;
+  };
+
+  const Htpasswd file_;
+  const std::string key_;
+  std::map<std::string, Entry, std::less<>> entries_;
+};
+
+}  // namespace hansa::auth

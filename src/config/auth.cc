@@ -1,0 +1,58 @@
+#include "config/auth.h"
+
+#include <cstdint>
+
+#include "config/certificates.h"
+#include "config/config.h"
+#include "config/reader.h"
+
+namespace hansa::config {
+namespace {
+
+io::Duration read_fail_delay(const Reader& in, Problems& problems) {
+  constexpr std::int64_t longest = 3600;
+  const std::int64_t seconds = in.integer("http.auth.failDelay");
+  if (seconds >= 0 && seconds <= longest) return std::chrono::seconds(seconds);
+  problems.error("http.auth.failDelay", "must be from 0 to 3600 seconds");
+  return {};
+}
+
+std::string read_htpasswd_path(const Reader& in, Problems& problems) {
+  std::string path = in.text("http.auth.htpasswd.path");
+  if (in.has("http.auth.htpasswd") && path.empty()) {
+    problems.error("http.auth.htpasswd.path", "is missing; set it to the password file (htpasswd -B)");
+  }
+  return path;
+}
+
+}  // namespace
+
+bool Auth::has_passwords() const {
+  if (!htpasswd.empty()) return true;
+  return false;
+}
+
+bool Auth::has_methods() const {
+  return has_passwords();
+}
+
+std::vector<std::string> Auth::watched_files() const {
+  std::vector<std::string> files = {htpasswd};
+  return files;
+}
+
+void Auth::adopt_reloadable(const Auth& fresh) {
+  htpasswd = fresh.htpasswd;
+  fail_delay = fresh.fail_delay;
+  mtls = fresh.mtls;
+}
+
+Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
+  Auth out;
+  out.htpasswd = read_htpasswd_path(in, problems);
+  out.fail_delay = read_fail_delay(in, problems);
+  out.mtls = read_certificate_settings(in, http.client_certificates(), problems);
+  return out;
+}
+
+}  // namespace hansa::config

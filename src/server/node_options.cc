@@ -1,0 +1,26 @@
+#include "server/node_options.h"
+
+#include <cstdlib>
+
+#include "node/reserve.h"
+#include "server/data_directory.h"
+
+namespace hansa::server {
+
+node::Options node_options(const config::Config& config) {
+  node::Options options;
+  options.root = node_directory(config);
+  options.gc = config.storage.gc;
+  options.gc_delay = config.storage.gc_delay;
+  options.gc_interval = config.storage.gc_interval;
+  options.gc_window = config.storage.gc_window;
+  options.untagged_grace = config.storage.retention.delay;
+  options.retention = config.storage.retention.rules;
+  options.verify_every = config.storage.verify_every;
+  options.scrub_interval = config.scrub_interval.value_or(io::Duration::zero());
+  options.reserve = node::default_reserve;
+  options.displaced = [] { std::_Exit(EXIT_FAILURE); };
+  return options;
+}
+
+}  // namespace hansa::server
