@@ -212,7 +212,10 @@ class Node:
     def members(self):
         """Returns the members in the node's cluster status, or [] if the request fails."""
         status, body = get(self.url + '/v2/_hansa/cluster')
-        return json.loads(body).get('members', []) if status == 200 else []
+        if status == 401:  # The status needs a login over HTTP, but not on the admin socket.
+            command = [f'/proc/{self.pid}/exe', 'cluster', 'status', '--json', str(self.config)]
+            body = subprocess.run(command, capture_output=True, check=False).stdout
+        return json.loads(body).get('members', []) if status in (200, 401) and body else []
 
     def log_tail(self, lines=15):
         text = self.log.read_text(errors='replace') if self.log.exists() else ''

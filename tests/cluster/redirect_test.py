@@ -288,7 +288,7 @@ class Private(ct.SharedCluster):
         """Behind a load balancer, each of Docker's requests can reach a different member."""
         members = self.cluster.clients(30.0)
         for login in (credentials(), {}):
-            response = members[0].expect(200, 'GET', '/v2/_hansa/token', None, login)
+            response = members[0].expect(200, 'GET', '/v2/_hansa/token?scope=repository:team/none:pull', None, login)
             bearer = {'Authorization': f'Bearer {json.loads(response.body)["token"]}'}
             for node in members:
                 node.expect(404 if login else 401, 'GET', '/v2/team/none/manifests/v1', None, bearer)

@@ -22,7 +22,8 @@ class BehindProxy(ht.TestCase):
         super().setUp()
         port = ht.free_port()
         self.url = f'http://127.0.0.1:{port}{PREFIX}'
-        rights = {'repositories': {'**': {'anonymousPolicy': ['read', 'create'], 'defaultPolicy': ht.ALL_ACTIONS}}}
+        rights = {'repositories': {'**': {'anonymousPolicy': ['read', 'create'], 'defaultPolicy': ht.ALL_ACTIONS}},
+                  'adminPolicy': {'users': ['alice']}}
         self.target = self.server(users={'alice': 'a'}, config={
             'http': {'externalUrl': self.url + '/', 'accessControl': rights}})
         program = shutil.which('haproxy', path=f'{os.environ.get("PATH", "")}:/usr/sbin')
@@ -60,10 +61,11 @@ class BehindProxy(ht.TestCase):
         link = re.match('<(.*)>', expect(200, 'GET', f'{base}/tags/list?n=1').headers['Link'])[1]
         self.assertEqual(json.loads(expect(200, 'GET', link).body)['tags'], ['b'])
         self.assertEqual(expect(301, 'GET', f'{base}//tags/list').headers['Location'], f'{base}/tags/list')
-        paths = re.findall('(?:src|href)="(.*?)"', expect(200, 'GET', f'{PREFIX}/cluster').body.decode())
+        admin = {'Authorization': 'Basic YWxpY2U6YQ=='}  # alice:a
+        paths = re.findall('(?:src|href)="(.*?)"', expect(200, 'GET', f'{PREFIX}/cluster', None, admin).body.decode())
         self.assertGreater(len(paths), 4)
         for path in paths:
-            expect(200, 'GET', path)
+            expect(200, 'GET', path, None, admin)
 
     def test_token_realm_is_under_the_prefix(self):
         docker = {'User-Agent': 'docker/28.2.2'}

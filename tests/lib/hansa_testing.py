@@ -103,6 +103,16 @@ class Certificates:
         run('openssl', 'x509', '-req', '-in', request, '-CA', self.ca, '-CAkey', ca_key, '-CAcreateserial',
             '-out', self.cert, '-days', '2', '-extfile', names)
 
+    def client(self, subject, names=None):
+        """Issues a client certificate for a subject such as /CN=alice and for alternative names. Returns its files."""
+        stem = self.ca.with_name(hashlib.sha256(f'{subject} {names}'.encode()).hexdigest())
+        cert, key = stem.with_suffix('.crt'), stem.with_suffix('.key')
+        run('openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes',
+            '-keyout', key, '-out', cert, '-days', '2', '-subj', subject, '-CA', self.ca, '-CAkey',
+            self.ca.with_suffix('.key'), '-addext', 'basicConstraints=CA:FALSE',
+            *(['-addext', f'subjectAltName={names}'] if names else []))
+        return cert, key
+
     def serial(self):
         return run('openssl', 'x509', '-in', self.cert, '-noout', '-serial').stdout.strip()
 
@@ -187,15 +197,17 @@ class Server:
         routine = re.compile(r'"level":"(info|debug)"')
         return '\n'.join([line for line in self.log().splitlines() if not routine.search(line)][-40:])
 
-    def connect(self, timeout=60):
+    def connect(self, timeout=60, certificate=None):
         if self.tls:
             context = ssl.create_default_context(cafile=str(self.tls.ca))
+            if certificate:
+                context.load_cert_chain(*certificate)
             return http.client.HTTPSConnection('localhost', self.port, timeout=timeout, context=context)
         return http.client.HTTPConnection('127.0.0.1', self.port, timeout=timeout)
 
-    def request(self, method, path, body=None, headers=None, user=None):
+    def request(self, method, path, body=None, headers=None, user=None, certificate=None):
         """Sends a request on a new connection and returns the response, which has .status, .headers and .body."""
-        connection = self.connect()
+        connection = self.connect(certificate=certificate)
         headers = dict(headers or {})
         if user:
             pair = f'{user}:{self.users[user]}' if ':' not in user else user

@@ -39,9 +39,10 @@ ROUTES = [
     ('PATCH', '/v2/{name}/blobs/uploads/{session}', '/v2/{name}/blobs/uploads/x-sha256-y', 'create'),
     ('PUT', '/v2/{name}/blobs/uploads/{session}', '/v2/{name}/blobs/uploads/x-sha256-y?digest={layer}', 'create'),
     ('DELETE', '/v2/{name}/blobs/uploads/{session}', '/v2/{name}/blobs/uploads/x-sha256-y', 'create'),
-    ('GET', '/v2/_hansa/cluster', '/v2/_hansa/cluster', 'login'),
+    ('GET', '/v2/_hansa/cluster', '/v2/_hansa/cluster', 'metrics'),
+    ('POST', '/v2/_hansa/cluster/{operation}', '/v2/_hansa/cluster/drain', 'admin'),
     ('GET', '/v2/_hansa/token', '/v2/_hansa/token', 'login'),
-    ('GET', '/cluster', '/cluster', 'login'),
+    ('GET', '/cluster', '/cluster', 'metrics'),
     ('GET', '/metrics', '/metrics', 'metrics'),
     ('GET', '/', '/', 'nothing'),
     ('GET', '/livez', '/livez', 'nothing'),
@@ -109,7 +110,7 @@ class Matrix(ht.TestCase):
         # The metrics path is configurable, and the status pages are checked separately below.
         other_routes -= {'operations.cc: metrics_path', 'cluster_page.cc: file.path'}
         self.assertEqual(other_routes - {pattern for _, pattern, *_ in ROUTES}, set(), 'a route is missing from ROUTES')
-        self.assertEqual(route_files, {'cluster_page.cc', 'operations.cc', 'token.cc'})
+        self.assertEqual(route_files, {'cluster_operations.cc', 'cluster_page.cc', 'operations.cc', 'token.cc'})
         pages = re.findall(r'\{"(/cluster[^"]*)", "', (ht.ROOT / 'src/api/cluster_page.cc').read_text())
         self.assertGreaterEqual(len(pages), 8)
         for path in pages:

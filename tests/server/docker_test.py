@@ -35,12 +35,13 @@ class Library(Docker):
         self.assertEqual(answer.status, 401)
         return answer.headers['WWW-Authenticate']
 
-    def fetch(self, server, challenge, user=None):
+    def fetch(self, server, challenge, user=None, scopes=('team/app:pull,push', 'private/app:pull')):
         """Fetches a token for the user and returns request headers that carry it."""
         here = f'127.0.0.1:{server.port}'
         realm, service = re.fullmatch('Bearer realm="(.*)",service="(.*)"', challenge).groups()
         self.assertEqual((realm, service), (f'http://{here}/v2/_hansa/token', here))
-        query = '?account=ci&client_id=docker&offline_token=true&scope=repository%3Ateam%2Fapp%3Apull&service=' + service
+        query = f'?account=ci&client_id=docker&offline_token=true&service={service}'
+        query += ''.join(f'&scope=repository%3A{scope}' for scope in scopes)
         answer = server.request('GET', realm.removeprefix(f'http://{here}') + query, None, DOCKER, user)
         self.assertEqual(answer.status, 200, answer.body)
         grant = json.loads(answer.body)
@@ -58,7 +59,7 @@ class Library(Docker):
             self.assertEqual(status('GET', '/v2/private/app/manifests/v1', fields), private)
             self.assertEqual(status('POST', '/v2/team/app/blobs/uploads/', fields), push)
         refused = server.request('POST', '/v2/team/app/blobs/uploads/', None, anonymous)
-        self.assertEqual(refused.headers['WWW-Authenticate'], challenge, 'a valid token was reported as invalid')
+        self.assertEqual(refused.headers['WWW-Authenticate'], challenge + ',scope="repository:team/app:push"')
         self.assertEqual(server.request('GET', '/v2/_hansa/token', None, DOCKER, f'{USER}:wrong').status, 401)
         # The token survives a restart, as uploads do, but not a password change.
         server.stop()
@@ -70,7 +71,23 @@ class Library(Docker):
         self.assertEqual(answer.headers['WWW-Authenticate'], challenge + ',error="invalid_token"')
         token = ci['Authorization'].removeprefix('Bearer ')
         self.assertNotIn(token, server.log())
-        self.assertNotIn(base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode(), base64.b64decode(token).decode('latin-1'))
+        claims = base64.urlsafe_b64decode(token.split('.')[2] + '==')
+        self.assertIn(USER.encode(), claims)
+        for secret in (PASSWORD.encode(), base64.b64encode(f'{USER}:{PASSWORD}'.encode())):
+            self.assertNotIn(secret, claims)
+
+    def test_token_is_limited_to_its_scope(self):
+        server = self.start_server()
+        challenge = self.ping(server)
+        token = self.fetch(server, challenge, USER, ['team/app:pull'])
+        self.assertEqual(server.request('GET', '/v2/team/app/manifests/v1', None, token).status, 200)
+        for method, path, scope in (('POST', 'team/app/blobs/uploads/', 'repository:team/app:push'),
+                                    ('GET', 'private/app/manifests/v1', 'repository:private/app:pull'),
+                                    ('GET', '_catalog', 'registry:catalog:*')):
+            answer = server.request(method, f'/v2/{path}', None, token)
+            self.assertEqual((answer.status, answer.headers['WWW-Authenticate']),
+                             (401, f'{challenge},scope="{scope}",error="insufficient_scope"'))
+        self.assertEqual(server.request('GET', '/v2/_hansa/token', None, token).status, 401)
 
     def test_basic_authentication_is_used_without_an_external_url(self):
         server = self.start_server(url=None)
