@@ -13,7 +13,7 @@ ResponseTask ping(Call& call) {
   // are anonymous. The web interface gets no challenge, because the browser would ask for a password.
   const auto& authenticator = call.services.authenticator;
   if (authenticator.enabled() && call.request.headers.get("X-ZOT-API-CLIENT") != "zot-ui") {
-    response.headers.add("WWW-Authenticate", authenticator.challenge());
+    response.headers.add("WWW-Authenticate", authenticator.challenge(call.credentials, auth::Refusal::permission));
   }
   co_return response;
 }
