@@ -29,7 +29,7 @@ foreach(module IN LISTS HANSA_MODULES)
     if(module MATCHES "^(registry|maintenance|managed_etcd)$")
       list(APPEND libraries hansa_node)  # These tests run whole nodes.
     endif()
-    if(module MATCHES "^(cloud|aws|object_store/.*|upstream/.*|meta/dynamodb)$")
+    if(module MATCHES "^(cloud|jose|bearer|aws|object_store/.*|upstream/.*|meta/dynamodb)$")
       list(APPEND libraries hansa_http_curl)  # These tests call real servers.
     endif()
     if(module STREQUAL "meta/dynamodb")
