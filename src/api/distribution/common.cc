@@ -95,11 +95,4 @@ void mark_stale(http::Response& response, bool stale, metrics::ServerMetrics& me
   metrics.stale_answer();
 }
 
-http::Response json_response(std::string body) {
-  http::Response response;
-  response.headers.add("Content-Type", "application/json");
-  response.body = std::move(body);
-  return response;
-}
-
 }  // namespace hansa::api::distribution

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "api/body.h"
 #include "base/result.h"
 #include "http/protocol/message.h"
 #include "metrics/server_metrics.h"
@@ -44,8 +45,6 @@ std::string page_after(const http::Query& query);
 // Adds the Link header for the next page. `rest` holds further parameters in the form "&a=b".
 void add_next_link(http::Response& response, std::string_view path, std::size_t limit, std::string_view last,
                    std::string_view rest = {});
-
-http::Response json_response(std::string body);
 
 // If `stale` is set, adds the Warning header of the distribution specification and counts the response. A response is
 // stale if it was served without a quorum and may be outdated (P6).

@@ -30,35 +30,6 @@ http::Response manifest_response(const registry::ManifestHead& head) {
   return response;
 }
 
-// Reads a body of at most oci::max_manifest_size bytes. The buffer grows as data arrives, so a large Content-Length
-// alone costs no memory.
-io::Task<Result<std::string>> read_manifest(http::Request& request, BodyMemory::Reservation& memory) {
-  constexpr std::size_t step = 64 * KiB;
-  std::string body;
-  const auto limit = static_cast<std::size_t>(
-      std::min<std::uint64_t>(request.content_length.value_or(oci::max_manifest_size), oci::max_manifest_size));
-  std::size_t size = 0;
-  while (true) {
-    // Allow one extra byte, to detect the end of the body.
-    if (body.size() < size + 1) {
-      const std::size_t length = std::min(std::max(2 * size, size + step), limit + 1);
-      HANSA_CO_CHECK(memory.grow_to(length));
-      body.resize(length);
-    }
-    const Bytes free_space = std::as_writable_bytes(std::span(body)).subspan(size);
-    HANSA_CO_TRY(const std::size_t count, co_await request.body->read(free_space));
-    size += count;
-    if (size > oci::max_manifest_size) {
-      co_return make_error(ErrorCode::too_large, Subject::manifest,
-                           "a manifest may have at most " + std::to_string(oci::max_manifest_size) + " bytes");
-    }
-    if (count == 0) break;
-  }
-  body.resize(size);
-  body.shrink_to_fit();  // The body may stay in a cache.
-  co_return body;
-}
-
 // Parses "tag=a&tag=b" and "tag=a,b" (tags contain no commas). Drops duplicates and empty values, and keeps the order.
 Result<std::vector<oci::Tag>> tags_of(const http::Query& query) {
   std::vector<oci::Tag> tags;
@@ -144,7 +115,7 @@ ResponseTask head_manifest(Call& call) {
 ResponseTask put_manifest(Call& call) {
   HANSA_CO_TRY(auto push, push_of(call));
   BodyMemory::Reservation memory(*call.services.bodies, call.access.client());
-  HANSA_CO_TRY(push.body, co_await read_manifest(call.request, memory));
+  HANSA_CO_TRY(push.body, co_await read_body(call.request, oci::max_manifest_size, Subject::manifest, memory));
   call.services.metrics.received(push.body.size());
   HANSA_CO_TRY(const auto pushed,
                co_await call.services.registry.put_manifest(call.access, call.repository, std::move(push)));
