@@ -63,6 +63,7 @@ struct RequestInfo {
   std::string repository;
   bool cross_origin = false;  // The request is a forbidden cross-origin write.
   bool logged = true;
+  bool audited = true;
 };
 
 class Api {
@@ -85,7 +86,7 @@ class Api {
     services_.metrics.request(http::to_string(request.method), response.status,
                               std::chrono::duration<double>(latency).count(), repository);
     if (info.logged) log_access(services_.log, request, response, info.user, latency);
-    if (services_.audit != nullptr) log_audit(*services_.audit, request, response, info.user);
+    if (services_.audit != nullptr && info.audited) log_audit(*services_.audit, request, response, info.user);
     co_return response;
   }
 
@@ -113,6 +114,7 @@ class Api {
     }
     if (match.route == nullptr) co_return unmatched(request, match);
     info.logged = match.route->logged;
+    info.audited = match.route->audited;
     const Result<oci::RepositoryName> name = match.name.empty() ? oci::RepositoryName() : repository_of(match.name);
     Call call = call_for(request, match, name.value_or(oci::RepositoryName()));
     auto result = co_await run(call, *match.route, name, info);

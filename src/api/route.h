@@ -69,6 +69,7 @@ struct Route {
   // Whether requests appear in the access log.
   bool logged = true;
   bool implies_existence = true;  // Whether success implies that the repository exists.
+  bool audited = true;            // Whether a successful POST, PUT, PATCH or DELETE appears in the audit log.
   bool rate_limited = true;       // Whether http.ratelimit applies.
 };
 

@@ -92,7 +92,7 @@ class Checker {
       quiet = true;
     }
     if (!quiet && key.state == State::ignored) problems_.warn(path, "has no effect: " + std::string(key.help));
-    quiet = quiet || key.state == State::not_built;
+    quiet = quiet || key.state == State::not_built || is_disabled(value, schema);
     if (value.kind == Value::Kind::null) return {};
     if (key.type == Type::free) return key.state == State::built ? value : Value{};
     switch (key.type) {

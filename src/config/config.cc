@@ -133,7 +133,17 @@ LogLevel read_level(const Reader& in, Problems& problems) {
   return LogLevel::info;
 }
 
+Extensions read_search_and_ui(const Reader& in, Problems& problems) {
+  const auto enabled = [&](const std::string& section) { return in.has(section) && in.flag(section + ".enable"); };
+  const Extensions extensions{.search = enabled("extensions.search"), .ui = enabled("extensions.ui")};
+  if (extensions.ui && !extensions.search) {
+    problems.error("extensions.ui", R"(needs the search extension; add "search": {"enable": true} to "extensions")");
+  }
+  return extensions;
+}
+
 void read_extensions(const Reader& in, Config& out, Problems& problems) {
+  out.extensions = read_search_and_ui(in, problems);
   if (in.has("extensions.metrics") && in.flag("extensions.metrics.enable")) {
     const std::string path = in.text("extensions.metrics.prometheus.path");
     const bool clean = path.starts_with('/') && std::filesystem::path(path).lexically_normal().string() == path;
@@ -241,6 +251,7 @@ Config built_in(const std::string& state) {
   out.storage.root = state;
   out.http.port = 5000;
   out.metrics_path = "/metrics";
+  out.extensions = {.search = true, .ui = true};
   out.cluster = default_cluster(cluster_defaults(out));
   return out;
 }

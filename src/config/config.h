@@ -43,12 +43,19 @@ struct Http {
   bool has_login() const { return auth.has_methods() || client_certificates(); }
 };
 
+struct Extensions {
+  bool search = false;  // Also enables /v2/_zot/ext/mgmt.
+  bool ui = false;      // Also enables /v2/_zot/ext/userprefs. Implies `search`.
+  bool operator==(const Extensions&) const = default;
+};
+
 struct Config {
   std::string file;  // Empty for the built-in configuration.
   Storage storage;
   Http http;
   Cluster cluster;
   Sync sync;
+  Extensions extensions;
   LogLevel log_level = LogLevel::info;
   std::string log_output;                                               // Path. Empty means standard output.
   std::string audit_output;                                             // Path. Empty disables the audit log.

@@ -23,7 +23,7 @@ bool needs_restart(const config::Config& a, const config::Config& b) {
          a.http.external_url != b.http.external_url || a.http.transfer_timeout != b.http.transfer_timeout ||
          a.http.limits != b.http.limits || !same_tls || a.log_output != b.log_output ||
          a.audit_output != b.audit_output || a.metrics_path != b.metrics_path || a.scrub_interval != b.scrub_interval ||
-         a.http.shutdown_timeout != b.http.shutdown_timeout || a.cluster != b.cluster;
+         a.http.shutdown_timeout != b.http.shutdown_timeout || a.cluster != b.cluster || a.extensions != b.extensions;
 }
 
 // Returns whether applying `fresh` without a restart would remove all access rules, admit all clients, or lock out all

@@ -82,7 +82,7 @@ class ZotKeys(ht.TestCase):
 
     def test_keys_of_disabled_features_are_accepted(self):
         values = {path: False if path.endswith('.enable') else value for path, value in samples('refused').items()
-                  if path.startswith('extensions.')}
+                  if path.startswith('extensions.')} | {'extensions.search.enable': False}
         done = self.verify(values | {'storage.maxRepoBytes': 0, 'storage.maxRepos': 0, 'storage.remoteCache': False})
         self.assertEqual(done.returncode, 0, done.stderr)
 
