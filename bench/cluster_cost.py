@@ -31,16 +31,17 @@ def cpu_seconds(pids):
     return total / 1e9
 
 
-def load(url, path, pids):
+def load(url, path, pids, headers=None, seconds=SECONDS):
     """Returns (CPU µs per request, requests per second, requests)."""
     before = cpu_seconds(pids)
-    done = subprocess.run(['wrk', '-t1', f'-c{CONNECTIONS}', f'-d{SECONDS}s', '-H', f'Accept: {ht.OCI_MANIFEST}', url + path],
+    fields = [f'--header={name}: {value}' for name, value in ({'Accept': ht.OCI_MANIFEST} | (headers or {})).items()]
+    done = subprocess.run(['wrk', '-t1', f'-c{CONNECTIONS}', f'-d{seconds}s', *fields, url + path],
                           capture_output=True, text=True, check=True)
     cpu = cpu_seconds(pids) - before
     if 'Non-2xx' in done.stdout:
         raise SystemExit(f'{url} answered errors:\n{done.stdout}')
     count = int(re.search(r'(\d+) requests in', done.stdout).group(1))
-    return cpu / count * 1e6, count / SECONDS, count
+    return cpu / count * 1e6, count / seconds, count
 
 
 def engine_calls(cluster):
