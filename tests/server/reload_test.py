@@ -190,11 +190,13 @@ class Reload(ht.TestCase):
         server.push_blob('team/app', b'data', user='alice')
         self.assertEqual(server.request('GET', '/v2/', user='alice').status, 200)
         self.assertEqual(server.request('DELETE', '/v2/team/app/manifests/none', user='alice').status, 404)
+        self.assertEqual(server.request('GET', '/v2/', user='alice:wrong').status, 401)
         lines = [json.loads(line) for line in audit.read_text().splitlines()]
-        self.assertEqual([(l['message'], l['subject'], l['action'], l['status']) for l in lines],
-                         [('HTTP API Audit', 'alice', 'POST', 201)])
-        self.assertTrue(lines[0]['object'].startswith('/v2/team/app/blobs/uploads/'))
-        self.assertEqual(lines[0]['clientIP'], '127.0.0.1')
+        self.assertEqual([(l['message'], l['subject'], l['action'], l.get('status')) for l in lines],
+                         [('identity audit', 'alice', 'login', None), ('HTTP API Audit', 'alice', 'POST', 201),
+                          ('identity audit', 'alice', 'login_failed', None)])
+        self.assertTrue(lines[1]['object'].startswith('/v2/team/app/blobs/uploads/'))
+        self.assertEqual({line['clientIP'] for line in lines}, {'127.0.0.1'})
         self.assertEqual(audit.stat().st_mode & 0o777, 0o600)
 
     def quiet(self, server, log):
