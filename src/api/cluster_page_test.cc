@@ -69,7 +69,8 @@ TEST_F(ClusterPage, RequiresLoginIfRegistryDoes) {
     EXPECT_EQ(response.status, 401) << path;
     EXPECT_EQ(header(response, "WWW-Authenticate"), R"(Basic realm="here")");
   }
-  EXPECT_EQ(fixture.get("/cluster", {{"Authorization", "bob"}}).status, 200);
+  EXPECT_EQ(fixture.get("/cluster", {{"Authorization", "bob"}}).status, 403);
+  EXPECT_EQ(fixture.get("/cluster", {{"Authorization", "alice"}}).status, 200);
 }
 
 }  // namespace
