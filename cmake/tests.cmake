@@ -38,6 +38,7 @@ foreach(module IN LISTS HANSA_MODULES)
     hansa_add_test_program(${module} "${files}" ${libraries})
   endif()
 endforeach()
+target_compile_definitions(cel_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
 target_compile_definitions(importer_zot_test PRIVATE HANSA_SOURCE_DIRECTORY="${CMAKE_SOURCE_DIR}")
 
 file(GLOB_RECURSE files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/inprocess/*_test.cc)

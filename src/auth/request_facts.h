@@ -1,0 +1,22 @@
+// What the conditions of an access policy know about a request, apart from its caller, action and repository.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "io/time.h"
+
+namespace hansa::auth {
+
+struct RequestFacts {
+  io::WallTime time;
+  std::string method;  // Such as "GET".
+  std::string user_agent;
+  // The tags and digests that a manifest request names, in its path and in `?tag=`. An action must be allowed for each.
+  std::vector<std::string> references;
+  std::string peer_address;                // The IP address of the TCP peer, which may be a proxy.
+  std::vector<std::string> forwarded_for;  // The elements of X-Forwarded-For, from left to right. Not trustworthy.
+  std::string tls_version;                 // "1.2" or "1.3", or empty without TLS.
+};
+
+}  // namespace hansa::auth
