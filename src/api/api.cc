@@ -5,6 +5,7 @@
 
 #include "api/access_log.h"
 #include "api/canonical_path.h"
+#include "api/conditions.h"
 #include "api/cors.h"
 #include "api/credentials.h"
 #include "api/error_detail.h"
@@ -117,6 +118,11 @@ class Api {
     info.audited = match.route->audited;
     const Result<oci::RepositoryName> name = match.name.empty() ? oci::RepositoryName() : repository_of(match.name);
     Call call = call_for(request, match, name.value_or(oci::RepositoryName()));
+    // Two pointers fit into a std::function without an allocation, so a policy without conditions costs nothing.
+    call.credentials.facts = [this, &request] {
+      return request_facts(request, table_.match(request.method, request.segments), services_.clock.wall(),
+                           services_.log);
+    };
     auto result = co_await run(call, *match.route, name, info);
     http::Response response = result ? *std::move(result) : failed(call, match, std::move(result).error(), info);
     for (auto& cookie : call.caller.set_cookies) response.headers.add("Set-Cookie", std::move(cookie));
@@ -203,7 +209,12 @@ class Api {
       error.code = ErrorCode::denied;  // No authentication method is configured.
       error.message = "this operation is not permitted; contact the registry's administrator";
     }
-    http::Response response = error_response(error, error_detail(error, request, match));
+    ErrorDetail detail = error_detail(error, request, match);
+    if (error.code == ErrorCode::denied && !info.cross_origin) {
+      if (std::string reason = denial_reason(call, match.route->need); !reason.empty())
+        detail["reason"] = std::move(reason);
+    }
+    http::Response response = error_response(error, std::move(detail));
     // The header would open the browser's password dialog, but the web interface handles login itself.
     if (response.status == 401 && services_.authenticator.enabled() && !call.credentials.from_ui) {
       response.headers.add("WWW-Authenticate", services_.authenticator.challenge(call.credentials, refusal));

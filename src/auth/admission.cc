@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "auth/conditions.h"
+
 namespace hansa::auth {
 namespace {
 
@@ -43,9 +45,12 @@ class NarrowedPolicy final : public AccessPolicy {
   const PolicyPtr limit_;
 };
 
-PolicyPtr policy_for(const AuthSettings& settings, const Credentials& /*credentials*/, const Login& login) {
+PolicyPtr policy_for(const AuthSettings& settings, const Credentials& credentials, const Login& login) {
   if (login.rights == Rights::replaced) return login.policy;
   PolicyPtr configured = settings.policy ? settings.policy : allow_everything();
+  if (settings.policy && settings.policy->has_conditions() && credentials.facts) {
+    configured = for_request(settings.policy, credentials.facts());
+  }
   if (login.rights == Rights::configured) return configured;
   return std::make_shared<NarrowedPolicy>(std::move(configured), login.policy);
 }

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "auth/access.h"
+#include "auth/request_facts.h"
 #include "base/client_certificate.h"
 
 namespace hansa::auth {
@@ -31,6 +33,8 @@ struct Credentials {
   std::string address = {};  // The caller's IP address, for the audit log.
   std::string user_agent = {};
   bool tls = false;  // The client uses TLS, to this server or, according to X-Forwarded-Proto, to a proxy.
+  // Called only if the policy has conditions, and only while the request lasts. If null, no condition holds.
+  std::function<RequestFacts()> facts = nullptr;
 };
 
 }  // namespace hansa::auth

@@ -2,10 +2,14 @@
 
 #include <algorithm>
 
+#include "base/bytes.h"
+#include "crypto/digest.h"
+
 namespace hansa::auth {
 namespace {
 
 constexpr std::string_view user_placeholder = "${username}";
+constexpr std::string_view key_of_everything = "everything";
 
 // Returns whether `pattern` takes precedence over `other` if both match.
 bool precedes(std::string_view pattern, std::string_view other) {
@@ -34,23 +38,61 @@ bool lists(const std::vector<std::string>& names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
 }
 
-bool applies_to(const Grant& grant, const Identity& caller) {
-  if (lists(grant.users, caller.user)) return true;
-  return std::ranges::any_of(caller.groups, [&grant](const std::string& group) {
-    return std::ranges::any_of(grant.groups, [&group](const std::string& other) { return same_group(group, other); });
-  });
+bool lists_group(const Grant& grant, std::string_view group) {
+  return std::ranges::any_of(grant.groups, [group](const std::string& other) { return same_group(group, other); });
 }
 
-bool decide(const RepositoryPolicy& policy, const Identity& caller, Action action) {
-  const auto grants = [&](const Grant& grant) { return grant.actions.has(action) && applies_to(grant, caller); };
-  if (std::ranges::any_of(policy.policies, grants)) return true;
-  return caller.anonymous() ? policy.anonymous_actions.has(action) : policy.default_actions.has(action);
+bool applies_to(const Grant& grant, const Identity& caller) {
+  if (lists(grant.users, caller.user)) return true;
+  return std::ranges::any_of(caller.groups, [&grant](const std::string& group) { return lists_group(grant, group); });
+}
+
+bool never_holds(const Grant&) {
+  return false;
+}
+
+bool grants(const Grant& grant, const Identity& caller, Action action, const ConditionTest& holds) {
+  return grant.actions.has(action) && applies_to(grant, caller) && (grant.conditions.empty() || holds(grant));
+}
+
+bool decide(const RepositoryPolicy& policy, const Identity& caller, Action action, const ConditionTest& holds) {
+  if ((caller.anonymous() ? policy.anonymous_actions : policy.default_actions).has(action)) return true;
+  return std::ranges::any_of(policy.policies, [&](const Grant& grant) { return grants(grant, caller, action, holds); });
+}
+
+bool any_grant(const PolicyOptions& options, const std::function<bool(const Grant&)>& test) {
+  return test(options.admin) || std::ranges::any_of(options.repositories, [&test](const RepositoryPolicy& repository) {
+           return std::ranges::any_of(repository.policies, test);
+         });
+}
+
+// The length prefix makes the concatenation unambiguous.
+void add(std::string& out, std::string_view text) {
+  out += std::to_string(text.size()) + ":" + std::string(text);
+}
+
+void add(std::string& out, const std::vector<std::string>& list) {
+  out += std::to_string(list.size()) + "[";
+  for (const auto& text : list) add(out, text);
+}
+
+void add(std::string& out, const Grant& grant) {
+  add(out, grant.users);
+  add(out, grant.groups);
+  out += std::to_string(grant.actions.bits) + ";";
+  for (const Condition& condition : grant.conditions) {
+    out += "if";
+    add(out, condition.expression.source());
+    add(out, condition.message);
+  }
 }
 
 class AllowAllPolicy final : public AccessPolicy {
  public:
   bool allows(const Identity&, Action, const oci::RepositoryName&) const override { return true; }
   bool is_admin(const Identity&) const override { return true; }
+  bool reads_everything(const Identity&) const override { return true; }
+  std::string read_set_key(const Identity&) const override { return std::string(key_of_everything); }
 };
 
 }  // namespace
@@ -102,11 +144,15 @@ Result<std::shared_ptr<const ConfiguredPolicy>> ConfiguredPolicy::make(PolicyOpt
   }
   std::ranges::sort(policy->entries_,
                     [](const Entry& a, const Entry& b) { return precedes(a.policy.pattern, b.policy.pattern); });
+  std::string patterns;
+  for (const Entry& entry : policy->entries_) add(patterns, entry.policy.pattern);
+  policy->patterns_hash_ = hex_encode(as_bytes(crypto::sha256(patterns)));
+  policy->has_conditions_ = any_grant(policy->options_, [](const Grant& grant) { return !grant.conditions.empty(); });
   return policy;
 }
 
-bool ConfiguredPolicy::pattern_grants(const Identity& caller, Action action,
-                                      const oci::RepositoryName& repository) const {
+bool ConfiguredPolicy::pattern_grants(const Identity& caller, Action action, const oci::RepositoryName& repository,
+                                      const ConditionTest& holds) const {
   const auto fixed = std::ranges::find_if(
       entries_, [&repository](const Entry& e) { return e.glob && e.glob->matches(repository.text()); });
   const RepositoryPolicy* best = fixed == entries_.end() ? nullptr : &fixed->policy;
@@ -124,25 +170,66 @@ bool ConfiguredPolicy::pattern_grants(const Identity& caller, Action action,
       best_pattern = std::move(pattern);
     }
   }
-  return best != nullptr && decide(*best, caller, action);
+  return best != nullptr && decide(*best, caller, action, holds);
 }
 
 bool ConfiguredPolicy::allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const {
-  if (pattern_grants(caller, action, repository)) return true;
-  return options_.admin.actions.has(action) && applies_to(options_.admin, caller);
+  return allows_if(caller, action, repository, never_holds);
+}
+
+bool ConfiguredPolicy::allows_if(const Identity& caller, Action action, const oci::RepositoryName& repository,
+                                 const ConditionTest& holds) const {
+  return pattern_grants(caller, action, repository, holds) || grants(options_.admin, caller, action, holds);
 }
 
 bool ConfiguredPolicy::is_admin(const Identity& caller) const {
+  return is_admin_if(caller, never_holds);
+}
+
+bool ConfiguredPolicy::is_admin_if(const Identity& caller, const ConditionTest& holds) const {
+  return lists_admin(caller) && (options_.admin.conditions.empty() || holds(options_.admin));
+}
+
+bool ConfiguredPolicy::lists_admin(const Identity& caller) const {
   return applies_to(options_.admin, caller);
+}
+
+bool ConfiguredPolicy::reads_everything(const Identity& caller) const {
+  return read_set_if(caller, never_holds).everything;
+}
+
+std::string ConfiguredPolicy::read_set_key(const Identity& caller) const {
+  return read_set_if(caller, never_holds).key;
+}
+
+// The patterns and the decision of each determine the set, so callers with the same decisions share a key.
+ReadSet ConfiguredPolicy::read_set_if(const Identity& caller, const ConditionTest& holds) const {
+  if (grants(options_.admin, caller, Action::read, holds)) return {true, std::string(key_of_everything)};
+  const bool named = has_user_patterns_ && is_repository_component(caller.user);
+  std::string decisions;
+  bool matches_all = false;
+  for (const Entry& entry : entries_) {
+    if (!entry.glob && !named) continue;
+    const bool usable = entry.glob || oci::Glob::compile(with_user(entry.policy.pattern, caller.user));
+    decisions += usable && decide(entry.policy, caller, Action::read, holds) ? '1' : '0';
+    matches_all = matches_all || entry.policy.pattern == "**";
+  }
+  if (matches_all && !decisions.contains('0')) return {true, std::string(key_of_everything)};
+  return {false, patterns_hash_ + " " + decisions + (named ? " " + caller.user : "")};
+}
+
+bool ConfiguredPolicy::uses_group(std::string_view group) const {
+  return has_conditions_ || any_grant(options_, [group](const Grant& grant) { return lists_group(grant, group); });
 }
 
 bool ConfiguredPolicy::allows_catalog(const Identity& caller) const {
   return options_.anonymous_catalog || !caller.anonymous();
 }
 
-// As in zot, admins are exempt, whatever adminPolicy lists.
+// As in zot, admins are exempt, whatever adminPolicy lists, and conditions do not lift the restriction.
 bool ConfiguredPolicy::detects_collisions(const Identity& caller, const oci::RepositoryName& repository) const {
-  return !is_admin(caller) && pattern_grants(caller, Action::detect_collision, repository);
+  return !lists_admin(caller) &&
+         pattern_grants(caller, Action::detect_collision, repository, [](const Grant&) { return true; });
 }
 
 std::vector<std::string> ConfiguredPolicy::groups_of(const std::string& user) const {
@@ -167,26 +254,6 @@ bool ConfiguredPolicy::only_anonymous() const {
 bool ConfiguredPolicy::may_read_metrics(const Identity& caller) const {
   return caller.anonymous() ? options_.metrics_anonymous : lists(options_.metrics_users, caller.user);
 }
-
-namespace {
-
-// The length prefix makes the concatenation unambiguous.
-void add(std::string& out, std::string_view text) {
-  out += std::to_string(text.size()) + ":" + std::string(text);
-}
-
-void add(std::string& out, const std::vector<std::string>& list) {
-  out += std::to_string(list.size()) + "[";
-  for (const auto& text : list) add(out, text);
-}
-
-void add(std::string& out, const Grant& grant) {
-  add(out, grant.users);
-  add(out, grant.groups);
-  out += std::to_string(grant.actions.bits) + ";";
-}
-
-}  // namespace
 
 std::string ConfiguredPolicy::canonical() const {
   std::string out;

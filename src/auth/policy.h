@@ -10,8 +10,11 @@
 // with the placeholder do not exist for anonymous callers, or for names that are not a valid repository component.
 //
 // Authenticated users do not inherit anonymousPolicy. A grant to the user "" applies to anonymous callers.
+//
+// A grant with conditions applies only through for_request() (auth/conditions.h), which knows the request.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -20,6 +23,7 @@
 
 #include "auth/access.h"
 #include "base/result.h"
+#include "cel/expression.h"
 #include "oci/glob.h"
 
 namespace hansa::auth {
@@ -37,11 +41,26 @@ struct ActionSet {
   bool empty() const { return bits == 0; }
 };
 
+struct Condition {
+  cel::Expression expression;
+  std::string message;  // Shown to a client that the condition refuses. May be empty.
+};
+
 // Grants actions to users and groups. Group names are case-insensitive, because zot converts them to lower case.
 struct Grant {
   std::vector<std::string> users;
   std::vector<std::string> groups;
   ActionSet actions;
+  std::vector<Condition> conditions = {};  // All must be true.
+};
+
+// Returns whether the conditions of a grant hold. It is asked only about grants that have some and otherwise apply.
+using ConditionTest = std::function<bool(const Grant& grant)>;
+
+// The answers of AccessPolicy::reads_everything() and read_set_key().
+struct ReadSet {
+  bool everything = false;
+  std::string key;
 };
 
 struct RepositoryPolicy {
@@ -70,6 +89,19 @@ class ConfiguredPolicy final : public AccessPolicy {
   bool is_admin(const Identity& caller) const override;
   bool allows_catalog(const Identity& caller) const override;
   bool detects_collisions(const Identity& caller, const oci::RepositoryName& repository) const override;
+  bool reads_everything(const Identity& caller) const override;
+  std::string read_set_key(const Identity& caller) const override;
+
+  bool has_conditions() const { return has_conditions_; }
+  // These decide like the methods above, which treat every condition as false.
+  bool allows_if(const Identity& caller, Action action, const oci::RepositoryName& repository,
+                 const ConditionTest& holds) const;
+  bool is_admin_if(const Identity& caller, const ConditionTest& holds) const;
+  ReadSet read_set_if(const Identity& caller, const ConditionTest& holds) const;
+  // Returns true if adminPolicy names the caller or one of its groups, whatever its conditions say.
+  bool lists_admin(const Identity& caller) const;
+  // Returns false if membership in `group` cannot change any decision.
+  bool uses_group(std::string_view group) const;
 
   std::vector<std::string> groups_of(const std::string& user) const;  // Sorted by name.
   // Returns true if any pattern has an anonymousPolicy.
@@ -89,11 +121,14 @@ class ConfiguredPolicy final : public AccessPolicy {
   };
   explicit ConfiguredPolicy(PolicyOptions options) : options_(std::move(options)) {}
   // Returns whether the pattern that applies to the repository grants the action.
-  bool pattern_grants(const Identity& caller, Action action, const oci::RepositoryName& repository) const;
+  bool pattern_grants(const Identity& caller, Action action, const oci::RepositoryName& repository,
+                      const ConditionTest& holds) const;
 
   PolicyOptions options_;
   std::vector<Entry> entries_;  // Longest pattern first.
   bool has_user_patterns_ = false;
+  bool has_conditions_ = false;
+  std::string patterns_hash_;  // Identifies the patterns of entries_ in a read set's key.
 };
 
 }  // namespace hansa::auth

@@ -4,19 +4,22 @@
 #include <string>
 #include <vector>
 
+#include "base/log.h"
 #include "io/time.h"
 
 namespace hansa::auth {
 
 struct RequestFacts {
-  io::WallTime time;
-  std::string method;  // Such as "GET".
-  std::string user_agent;
+  io::WallTime time = {};
+  std::string method = {};  // Such as "GET".
+  std::string user_agent = {};
   // The tags and digests that a manifest request names, in its path and in `?tag=`. An action must be allowed for each.
-  std::vector<std::string> references;
-  std::string peer_address;                // The IP address of the TCP peer, which may be a proxy.
-  std::vector<std::string> forwarded_for;  // The elements of X-Forwarded-For, from left to right. Not trustworthy.
-  std::string tls_version;                 // "1.2" or "1.3", or empty without TLS.
+  std::vector<std::string> references = {};
+  std::string mounted_digest = {};  // The blob of a mount request. It is the reference for reading the source.
+  std::string peer_address = {};    // The IP address of the TCP peer, which may be a proxy.
+  std::vector<std::string> forwarded_for = {};  // The elements of X-Forwarded-For, from left to right.
+  std::string tls_version = {};                 // "1.2" or "1.3", or empty without TLS.
+  Logger* log = nullptr;                        // For conditions that cannot be evaluated. May be null.
 };
 
 }  // namespace hansa::auth

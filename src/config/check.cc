@@ -114,7 +114,6 @@ class Checker {
       return ", and use http.auth.htpasswd instead, because without authentication any client can read, push and "
              "delete";
     }
-    if (path.ends_with(".conditions")) return " together with its whole policy, which would otherwise always apply";
     return {};
   }
 

@@ -1,5 +1,6 @@
 #include "config/reader.h"
 
+#include "auth/conditions.h"
 #include "config/units.h"
 
 namespace hansa::config {
@@ -27,10 +28,27 @@ auth::ActionSet read_actions(const Value* list, const std::string& path, Problem
   return out;
 }
 
+std::vector<auth::Condition> read_conditions(const Value* list, const std::string& path, Problems& problems) {
+  std::vector<auth::Condition> out;
+  for (std::size_t i = 0; list != nullptr && i < list->items.size(); ++i) {
+    const Value* expression = list->items[i].find("expression");
+    const Value* message = list->items[i].find("message");
+    auto condition = auth::compile_condition(expression ? expression->text : "", message ? message->text : "");
+    if (condition) {
+      out.push_back(std::move(*condition));
+    } else {
+      problems.error(path + "[" + std::to_string(i) + "].expression",
+                     expression ? condition.error().message : "is missing; set it to a CEL expression");
+    }
+  }
+  return out;
+}
+
 auth::Grant read_grant(const Value& value, const std::string& path, Problems& problems) {
   return {.users = texts_of(value.find("users")),
           .groups = texts_of(value.find("groups")),
-          .actions = read_actions(value.find("actions"), path + ".actions", problems)};
+          .actions = read_actions(value.find("actions"), path + ".actions", problems),
+          .conditions = read_conditions(value.find("conditions"), path + ".conditions", problems)};
 }
 
 auth::RepositoryPolicy read_repository(const std::string& pattern, const Value& value, Problems& problems) {

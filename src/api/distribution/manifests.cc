@@ -33,12 +33,9 @@ http::Response manifest_response(const registry::ManifestHead& head) {
 // Parses "tag=a&tag=b" and "tag=a,b" (tags contain no commas). Drops duplicates and empty values, and keeps the order.
 Result<std::vector<oci::Tag>> tags_of(const http::Query& query) {
   std::vector<oci::Tag> tags;
-  for (std::string_view value : query.all("tag")) {
-    while (!value.empty()) {
-      const std::string_view element = value.substr(0, value.find(','));
-      value.remove_prefix(std::min(value.size(), element.size() + 1));
-      if (http::trimmed(element).empty()) continue;
-      HANSA_TRY(oci::Tag tag, oci::Tag::parse(http::trimmed(element)));
+  for (const std::string_view value : query.all("tag")) {
+    for (const std::string_view element : http::split_list(value)) {
+      HANSA_TRY(oci::Tag tag, oci::Tag::parse(element));
       if (std::ranges::find(tags, tag) == tags.end()) tags.push_back(std::move(tag));
       if (tags.size() > registry::max_tags_per_push) {
         return make_error(ErrorCode::too_many, Subject::tag,

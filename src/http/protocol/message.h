@@ -56,6 +56,7 @@ struct Connection {
   bool tls = false;
   // The client certificate, verified against TlsFiles::client_ca. Null if the client sent none.
   std::shared_ptr<const ClientCertificate> certificate;
+  std::string_view tls_version = {};  // "1.2" or "1.3" in static storage, or empty without TLS.
 };
 
 struct Request {

@@ -29,6 +29,16 @@ std::string_view trimmed(std::string_view text) {
   return text;
 }
 
+std::vector<std::string_view> split_list(std::string_view list) {
+  std::vector<std::string_view> elements;
+  while (!list.empty()) {
+    const std::string_view element = list.substr(0, list.find(','));
+    list.remove_prefix(std::min(list.size(), element.size() + 1));
+    if (!trimmed(element).empty()) elements.push_back(trimmed(element));
+  }
+  return elements;
+}
+
 bool has_token(std::string_view list, std::string_view token) {
   while (!list.empty()) {
     const std::string_view element = list.substr(0, list.find(','));

@@ -33,6 +33,9 @@ bool is_valid_field(std::string_view name, std::string_view value);
 // Removes leading and trailing spaces and tabs.
 std::string_view trimmed(std::string_view text);
 
+// Returns the trimmed, non-empty elements of a comma-separated list.
+std::vector<std::string_view> split_list(std::string_view list);
+
 // Returns true if `token` is an element of the comma-separated `list`.
 bool has_token(std::string_view list, std::string_view token);
 

@@ -118,6 +118,7 @@ io::Task<bool> Session::handshake() {
     if (wake != Wake::ready) co_return false;
   }
   peer_.tls = true;
+  peer_.tls_version = stream.tls_version();
   peer_.certificate = stream.client_certificate();
   if (peer_.certificate) verified_by_ = context;
   co_return true;

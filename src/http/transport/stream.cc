@@ -64,6 +64,10 @@ std::shared_ptr<const ClientCertificate> Stream::client_certificate() const {
   return verified_client_certificate(session_);
 }
 
+std::string_view Stream::tls_version() const {
+  return std::string_view(SSL_get_version(session_)).substr(std::string_view("TLSv").size());
+}
+
 std::string Stream::verify_failure() const {
   const long result = session_ == nullptr ? X509_V_OK : SSL_get_verify_result(session_);
   return result == X509_V_OK ? std::string() : X509_verify_cert_error_string(result);

@@ -44,6 +44,7 @@ class Stream {
   Result<void> start_tls(std::shared_ptr<TlsContext> context, const std::string& identity = {});
   Step handshake();  // Advances the handshake. Returns `moved` when it is complete.
   std::shared_ptr<const ClientCertificate> client_certificate() const;  // Null if there is no verified one.
+  std::string_view tls_version() const;  // Such as "1.3", in static storage. Requires a finished handshake.
   bool is_trusted_by(const TlsContext& context) const { return context.trusts_client_of(session_); }
   // Returns why the remote certificate was rejected, or an empty string if it was accepted or there is no TLS.
   std::string verify_failure() const;
