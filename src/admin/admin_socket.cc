@@ -13,6 +13,7 @@
 #include <cstring>
 #include <utility>
 
+#include "admin/account_verbs.h"
 #include "admin/sync_verbs.h"
 #include "io/wait.h"
 
@@ -256,6 +257,7 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
   constexpr std::string_view gc_prefix = "gc ";
   constexpr std::string_view scrub_prefix = "scrub ";
   constexpr std::string_view backup_prefix = "backup ";
+  constexpr std::string_view auth_prefix = "auth ";
   const Descriptor socket(connection);
   set_timeouts(socket.get());
   auto read = [fd = socket.get()] { return read_command(fd); };
@@ -269,6 +271,9 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
     answer = co_await answer_gc(command.substr(gc_prefix.size()), services);
   } else if (command == "sync status" || command == "sync run" || command.starts_with("sync run ")) {
     answer = co_await answer_sync(socket.get(), command, services);
+  } else if (command.starts_with(auth_prefix)) {
+    const accounts::Management management(services.node.accounts(), auth::Audit(services.audit));
+    answer = co_await answer_auth(management, command.substr(auth_prefix.size()));
   } else if (command.starts_with(backup_prefix)) {
     answer = co_await answer_backup(command.substr(backup_prefix.size()), services);
   } else if (command.starts_with(cluster_prefix)) {

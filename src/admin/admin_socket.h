@@ -7,6 +7,7 @@
 //   backup DIRECTORY
 //   cluster VERB [ARGUMENT]
 //   sync status | sync run [TARGET]
+//   auth REQUEST             see account_verbs.h
 //
 // The server responds with these lines and closes the connection:
 //   progress BLOBS BYTES     scrub progress, at most a few lines per second
@@ -63,6 +64,7 @@ struct AdminServices {
   node::Node& node;
   io::Clock& clock;
   Logger& log;
+  Logger* audit = nullptr;  // The audit log, or null.
   // Handles "cluster VERB ARGUMENT" and returns one line of text.
   std::function<io::Task<Result<std::string>>(std::string verb, std::string argument)> cluster;
 };

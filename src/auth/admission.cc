@@ -71,10 +71,11 @@ Privileges privileges_of(const AuthSettings& settings, const Admission& admissio
   out.account = !caller.anonymous() && rights != Rights::replaced && !admission.own_token;
   out.admin = out.account && settings.policy && admission.access.is_admin();
   const bool unrestricted = out.account && rights == Rights::configured;
+  const bool as_user = unrestricted || (out.account && admission.login.metrics_in_scope);
   if (settings.policy) {
-    out.metrics = unrestricted ? settings.policy->may_read_metrics(caller) : settings.policy->metrics_anonymous();
+    out.metrics = as_user ? settings.policy->may_read_metrics(caller) : settings.policy->metrics_anonymous();
   } else {
-    out.metrics = !settings.has_methods() || unrestricted || rights == Rights::replaced;
+    out.metrics = !settings.has_methods() || as_user || rights == Rights::replaced;
   }
   out.status = !settings.has_methods() || out.admin || (unrestricted && out.metrics);
   return out;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "auth/group_lookup.h"
 #include "auth/htpasswd.h"
 #include "auth/method.h"
 #include "auth/policy.h"
@@ -29,6 +30,7 @@ struct AuthSettings {
   std::vector<std::shared_ptr<AuthMethod>> token_methods;
   std::optional<Htpasswd> users;                             // The htpasswd file, which is asked first.
   std::vector<std::shared_ptr<PasswordVerifier>> verifiers;  // Asked in order after the htpasswd file.
+  std::shared_ptr<GroupLookup> directory;                    // Set if and only if LDAP is configured.
   std::shared_ptr<SessionMethod> sessions;                   // May be null.
   std::shared_ptr<AuthMethod> certificates;                  // May be null.
 

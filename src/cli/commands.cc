@@ -9,12 +9,14 @@
 #include <iostream>
 #include <span>
 
+#include "cli/auth_command.h"
 #include "cli/backup_command.h"
 #include "cli/cluster_commands.h"
 #include "cli/command_parts.h"
 #include "cli/gc_command.h"
 #include "cli/healthcheck_command.h"
 #include "cli/help.h"
+#include "cli/import_users.h"
 #include "cli/offline_node.h"
 #include "cli/sync_command.h"
 #include "config/check.h"
@@ -267,6 +269,7 @@ struct ImportArguments {
   std::string repository;
   bool copy = false;
   bool overwrite = false;
+  bool users = false;
   bool remove_originals = false;  // If set, `source` is the configuration file.
 };
 
@@ -362,9 +365,15 @@ int import_command(const ImportArguments& arguments) {
   }
   std::printf("%zu repositories, %zu manifests, %zu tags, %zu blobs imported; %zu problems\n", report->repositories,
               report->manifests, report->tags, report->blobs, report->problems.size());
+  // A key is a credential, so a directory that someone else prepared must not bring one along unasked.
+  if (arguments.users) {
+    if (const auto users = import_users(offline, source, **log); !users) return fail(users.error());
+  } else if (std::error_code ignored; !in_place && std::filesystem::exists(source + "/meta.db", ignored)) {
+    std::puts("zot's API keys, stars and bookmarks were not imported; add --users to import them");
+  }
   if (report->unchanged > 0) {
     std::printf("%zu layouts were imported earlier and are unchanged\n", report->unchanged);
-  } else if (report->repositories == 0 && report->problems.empty()) {
+  } else if (report->repositories == 0 && report->problems.empty() && !arguments.users) {
     return fail(make_error(ErrorCode::not_found,
                            source + ": no OCI layout found (a directory with oci-layout and index.json)"));
   }
@@ -374,11 +383,11 @@ int import_command(const ImportArguments& arguments) {
 // Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
 std::optional<std::string> unknown_command(int argc, char** argv) {
   const std::vector<std::string> known{"serve",   "verify",  "schema",  "scrub",       "gc",    "backup", "import",
-                                       "version", "cluster", "mirrors", "healthcheck", "ready", "sync"};
+                                       "version", "cluster", "mirrors", "healthcheck", "ready", "sync",   "auth"};
   if (argc < 2 || argv[1][0] == '-' || std::ranges::find(known, argv[1]) != known.end()) return std::nullopt;
   const std::string near = config::nearest(argv[1], known);
   const std::string hint = near.empty() ? "the commands are serve, verify, healthcheck, schema, scrub, gc, backup, "
-                                          "import, sync, version, cluster and mirrors"
+                                          "import, sync, auth, version, cluster and mirrors"
                                         : "did you mean \"" + near + "\"?";
   return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
 }
@@ -404,6 +413,7 @@ CLI::App* add_import_command(CLI::App& app, ImportArguments& arguments) {
   command->add_option("--name", arguments.repository, "Repository for a single layout (default: its directory name)");
   command->add_flag("--copy", arguments.copy, "Copy blobs instead of linking them, as needed across file systems");
   command->add_flag("--overwrite", arguments.overwrite, "Replace existing tags that point to a different image");
+  command->add_flag("--users", arguments.users, "Also import API keys, stars and bookmarks from zot's meta.db");
   command
       ->add_flag("--remove-originals", arguments.remove_originals,
                  "Delete the imported layouts from the data directory; the only argument is the configuration file")
@@ -428,6 +438,7 @@ int run_command_line(int argc, char** argv) {
   ClusterArguments cluster;
   GcArguments gc;
   SyncArguments sync;
+  AuthArguments auth;
   BackupArguments backup;
   HealthcheckArguments healthcheck;
   bool show_version = false;
@@ -446,6 +457,7 @@ int run_command_line(int argc, char** argv) {
   add_healthcheck_command(app, healthcheck);
   add_gc_command(app, gc);
   add_sync_command(app, sync);
+  add_auth_command(app, auth);
   add_backup_command(app, backup);
   auto* version_command = app.add_subcommand("version", "Print the version")->footer("");
   auto* import = add_import_command(app, arguments);
@@ -468,6 +480,7 @@ int run_command_line(int argc, char** argv) {
   if (healthcheck.command->parsed()) return run_healthcheck_command(healthcheck);
   if (gc.command->parsed()) return run_gc_command(gc);
   if (sync.command->parsed()) return run_sync_command(sync);
+  if (auth.command->parsed()) return run_auth_command(auth);
   if (backup.command->parsed()) return run_backup_command(backup);
   if (import->parsed()) return import_command(arguments);
   if (schema_command->parsed()) std::printf("%s", config::print_json_schema().c_str());

@@ -47,6 +47,13 @@ Examples:
   hansa scrub config.json
   hansa scrub --rate 50 config.json    Read at most 50 MiB per second)";
 
+inline constexpr const char* auth_help = R"(In a cluster, any node can run these commands for all nodes.
+
+Examples:
+  hansa auth keys --user ann config.json
+  hansa auth revoke --user ann config.json      End all sessions of ann and revoke all of her keys
+  hansa auth rotate --revoke-old config.json    Invalidate all tokens)";
+
 inline constexpr const char* sync_help = R"(`run` exits with code 1 if a tag or a list failed. Ctrl-C cancels it.
 
 Examples:

@@ -17,6 +17,8 @@
 //   relay.drop      {id} -> {size}
 //   manifest.find   {repository, reference} -> {digest, mediaType, size}
 //                   The peer runs a barrier of its own before the lookup.
+//   account.get     {key} -> {value}
+//                   Reads an account record after a barrier. The value is empty if the record is absent.
 //   upload.status, upload.append, upload.finish, upload.cancel
 //                   {user, repository, session, first?, last?, digest?} + body -> {received} or {elsewhere}
 //                   `elsewhere` is the id of the member to try instead.

@@ -28,7 +28,7 @@ std::string read_htpasswd_path(const Reader& in, Problems& problems) {
 }  // namespace
 
 bool Auth::has_passwords() const {
-  if (!htpasswd.empty()) return true;
+  if (!htpasswd.empty() || api_keys) return true;
   return false;
 }
 
@@ -45,11 +45,14 @@ void Auth::adopt_reloadable(const Auth& fresh) {
   htpasswd = fresh.htpasswd;
   fail_delay = fresh.fail_delay;
   mtls = fresh.mtls;
+  secure_session = fresh.secure_session;
 }
 
 Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
   Auth out;
   out.htpasswd = read_htpasswd_path(in, problems);
+  out.api_keys = in.flag("http.auth.apikey");
+  out.secure_session = in.flag("http.auth.secureSession");
   out.fail_delay = read_fail_delay(in, problems);
   out.mtls = read_certificate_settings(in, http.client_certificates(), problems);
   return out;

@@ -17,6 +17,8 @@ struct Auth {
   std::string htpasswd;  // Path, or empty if unset.
   io::Duration fail_delay{};
   auth::CertificateSettings mtls;
+  bool api_keys = false;
+  bool secure_session = false;  // Cookies are restricted to HTTPS even if the request does not appear to use it.
 
   // Returns true if clients can log in with a user name and a password or an API key.
   bool has_passwords() const;

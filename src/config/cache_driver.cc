@@ -106,6 +106,7 @@ std::optional<DynamoDb> read_dynamodb(const Reader& in, const DriverSection& sec
   out.endpoint = section.endpoint("endpoint");
   section.required("region", "set it to the region of the tables");
   out.region = section.plain_name("region");
+  out.user_data_table = section.plain_name("userDataTablename");
   out.repo_meta_table = section.plain_name("repoMetaTablename");
   const std::string_view key = section.text("logTablename").empty() ? "versionTablename" : "logTablename";
   out.log_table = section.plain_name(key);
@@ -147,7 +148,7 @@ void check_session_driver(const Reader& in, Problems& problems) {
   if (name == nullptr || (name->text != "redis" && name->text != "local")) {
     problems.error(key, "must be an object whose name is redis or local");
   } else if (name->text == "redis") {
-    problems.warn(key, "has no effect, because Hansa stores no sessions in Redis");
+    problems.warn(key, "has no effect, because Redis may lose data; Hansa keeps sessions in its own metadata");
   }
 }
 

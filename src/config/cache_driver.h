@@ -19,6 +19,7 @@ struct DynamoDb {
   std::string log_table;        // logTablename, or else versionTablename. Never empty.
   std::string log_table_key;    // The path of the key that set `log_table`, for error messages.
   std::string repo_meta_table;  // repoMetaTablename, which holds zot's download counts.
+  std::string user_data_table;  // userDataTablename, which holds zot's API keys, stars and bookmarks.
   bool operator==(const DynamoDb&) const = default;
 };
 

@@ -100,7 +100,7 @@ std::unique_ptr<registry::BlobPlane> ClusterRuntime::make_plane(catalog::Catalog
                                               .redirects = *redirect_selector_});
 }
 
-void ClusterRuntime::serve(registry::RegistryService& registry, mirror::Mirror* mirror) {
+void ClusterRuntime::serve(registry::RegistryService& registry, cluster::PeerDispatch verbs) {
   registry_ = &registry;
   drain_ = std::make_unique<DrainDriver>(
       DrainDriver::Ports{
@@ -109,13 +109,11 @@ void ClusterRuntime::serve(registry::RegistryService& registry, mirror::Mirror* 
   if (parts_.ports.peer_directory != nullptr) {
     parts_.ports.peer_directory->set([this](const io::NodeId& id) { return address_of(id); });
   }
-  auto dispatch = std::make_shared<cluster::PeerDispatch>();
+  auto dispatch = std::make_shared<cluster::PeerDispatch>(std::move(verbs));
   replication_->serve(*dispatch);
   relays_->serve(*dispatch);
   heartbeats_->serve(*dispatch, boot_);
   exchange_->serve(*dispatch);
-  registry.serve(*dispatch);
-  if (mirror != nullptr) mirror->serve(*dispatch);
   parts_.ports.peers->serve([dispatch](io::NodeId from, io::PeerRequest request) {
     return dispatch->handle(std::move(from), std::move(request));
   });

@@ -16,6 +16,7 @@
 #include "cluster/membership/member_driver.h"
 #include "cluster/membership/member_watch.h"
 #include "cluster/membership/members.h"
+#include "cluster/peer_dispatch.h"
 #include "cluster/replication/blob_replication.h"
 #include "cluster/replication/replicator.h"
 #include "cluster/status/blob_counter.h"
@@ -62,7 +63,7 @@ class ClusterRuntime {
   }
   registry::ClusterDependencies registry_parts();
   std::unique_ptr<registry::BlobPlane> make_plane(catalog::Catalog& catalog, blob::BlobStore& blobs);
-  void serve(registry::RegistryService& registry, mirror::Mirror* mirror);  // `mirror` may be null.
+  void serve(registry::RegistryService& registry, cluster::PeerDispatch verbs);  // Adds its own to `verbs`.
   // See Node::update_rules().
   void update_rules(const std::map<std::string, std::string>& changes) { driver_->update_settings(changes); }
   void run(io::TaskScope& scope);

@@ -260,7 +260,7 @@ io::Task<Result<void>> DiskNode::open() {
   auto open_stores = [this] { return open_blobs(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
   start_mirror();
-  if (cluster_) cluster_->serve(*registry_, mirror_.get());
+  if (cluster_) cluster_->serve(*registry_, peer_verbs());
   start_maintenance();
   if (check_files_) scope_.spawn("check", check_files());
   if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());

@@ -45,6 +45,10 @@
 #include "object_store/object_store.h"
 #include "registry/registry.h"
 
+namespace hansa::accounts {
+class Accounts;
+}
+
 namespace hansa::node {
 
 // Maps node ids to peer addresses. The peer network needs this mapping but is created before the node, so the node
@@ -275,6 +279,8 @@ class Node {
   // stop().
   virtual meta::MetadataStore& metadata() = 0;
   virtual catalog::Catalog& catalog() = 0;
+  // Returns the sessions, keys and preferences of users (accounts/accounts.h). They are valid until stop().
+  virtual accounts::Accounts& accounts() = 0;
   // Updates the etcd endpoints (etcd::Store::set_endpoints). Does nothing on a single node.
   virtual void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) = 0;
   // Runs "drain ID", "undrain ID", "forget ID", "may-stop [ID]" or "clear-alarm". Returns a message for the operator,

@@ -75,7 +75,22 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
   options.manifest_cache = options_.manifest_cache;
   if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
   registry_ = registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(options), cluster);
+  std::optional<accounts::ClusterPorts> peers;
+  if (options_.cluster) {
+    peers = {.max_staleness = options_.cluster->max_staleness,
+             .peers = cluster ? &cluster->peers : nullptr,
+             .members = cluster ? &cluster->members : nullptr};
+  }
+  accounts_ = std::make_unique<accounts::Accounts>(*catalog_, ports_.random, secret(), peers);
   if (options_.mirror) open_mirror(id, cluster);
+}
+
+cluster::PeerDispatch NodeBase::peer_verbs() {
+  cluster::PeerDispatch dispatch;
+  registry_->serve(dispatch);
+  accounts_->serve(dispatch);
+  if (mirror_) mirror_->serve(dispatch);
+  return dispatch;
 }
 
 void NodeBase::open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster) {
@@ -130,6 +145,7 @@ void NodeBase::close_registry() {
   maintenance_.reset();
   periodic_.reset();
   mirror_.reset();
+  accounts_.reset();
   registry_.reset();
   plane_.reset();
   counters_.reset();

@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "accounts/accounts.h"
 #include "catalog/catalog.h"
 #include "io/scope.h"
 #include "maintenance/maintenance.h"
@@ -29,6 +30,7 @@ class NodeBase : public Node {
   mirror::periodic::Periodic* periodic_sync() override { return periodic_.get(); }
   void start_periodic_sync() override;
   catalog::Catalog& catalog() override { return *catalog_; }
+  accounts::Accounts& accounts() override { return *accounts_; }
   io::Task<void> await_uploads(io::Duration limit) override { return registry_->await_uploads(limit); }
   io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
                                             std::uint64_t rate) override {
@@ -63,9 +65,12 @@ class NodeBase : public Node {
   meta::etcd::StoreOptions etcd_options() const;
   // Waits for the store and opens the catalog on it.
   io::Task<Result<void>> open_catalog(meta::ReplicatedStore& store);
-  // Creates the pull counters, the registry on plane_, and the mirror. `boot` identifies this run of node `id`.
+  // Creates the pull counters, the registry on plane_, the accounts and the mirror. `boot` identifies this run of node
+  // `id`.
   void open_registry(const std::string& id, const std::string& boot,
                      std::optional<registry::ClusterDependencies> cluster);
+  // Returns the handlers of the peer verbs of the registry, the accounts and the mirror.
+  cluster::PeerDispatch peer_verbs();
   // Lets the mirror, if there is one, accept requests. Call it on the executor.
   void start_mirror();
   // Ends the background tasks and saves what they leave. The stores must still be open.
@@ -82,6 +87,7 @@ class NodeBase : public Node {
   catalog::RecentPulls recent_pulls_;
   std::unique_ptr<registry::BlobPlane> plane_;
   std::unique_ptr<registry::RegistryService> registry_;
+  std::unique_ptr<accounts::Accounts> accounts_;
   std::unique_ptr<mirror::Mirror> mirror_;
   std::unique_ptr<mirror::periodic::Periodic> periodic_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;

@@ -29,7 +29,7 @@
 #include "server/socket_activation.h"
 #include "server/start_pages.h"
 #include "server/version.h"
-#include "server/zot_downloads.h"
+#include "server/zot_import.h"
 
 namespace hansa::server {
 namespace {
@@ -142,6 +142,11 @@ Result<void> Application::start() {
     startup_.set_activity("importing zot's download counts");
     import_zot_downloads(cluster_environment(), config_.storage, node_->catalog(),
                          [this] { return should_abort_start(); });
+  }
+  if (config_.http.has_login()) {
+    startup_.set_activity("importing zot's API keys, stars and bookmarks");
+    import_zot_users(cluster_environment(), config_.storage, node_->accounts(),
+                     [this] { return should_abort_start(); });
   }
   mirroring_->apply(*node_);
   HANSA_CHECK(open_admin_socket());
@@ -343,10 +348,14 @@ void Application::close_admin_socket() {
 Result<void> Application::open_admin_socket() {
   close_admin_socket();  // The socket of the startup was opened before the node held the lock.
   admin_scope_ = std::make_unique<io::TaskScope>(loops_->executor(0));
-  admin_services_ = std::make_unique<admin::AdminServices>(admin::AdminServices{
-      .node = *node_, .clock = clock_, .log = log_, .cluster = [this](std::string verb, std::string argument) {
-        return cluster_command(std::move(verb), std::move(argument));
-      }});
+  admin_services_ = std::make_unique<admin::AdminServices>(
+      admin::AdminServices{.node = *node_,
+                           .clock = clock_,
+                           .log = log_,
+                           .audit = audit_.get(),
+                           .cluster = [this](std::string verb, std::string argument) {
+                             return cluster_command(std::move(verb), std::move(argument));
+                           }});
   auto control = admin::AdminSocket::open(directory_);
   if (!control) {  // Some file systems do not support Unix sockets.
     log_.error("failed to open the admin socket; hansa scrub, gc, backup and cluster cannot reach this server",

@@ -10,6 +10,7 @@
 #include "api/token.h"
 #include "auth/certificate_method.h"
 #include "base/bytes.h"
+#include "server/account_service.h"
 
 namespace hansa::server {
 namespace {
@@ -22,8 +23,6 @@ Result<auth::AuthSettings> core_settings(const config::Http& http, const LoginPo
   settings.realm = http.realm;
   settings.fail_delay = http.auth.fail_delay;
   settings.policy = http.policy;
-  settings.signing_keys =
-      std::make_shared<auth::FixedSigningKey>(auth::SigningKey{.id = "0", .secret = std::string(ports.node.secret())});
   if (const std::string_view origin = api::origin_of(http.external_url); !origin.empty()) {
     settings.own_token_service = auth::TokenService{.realm = http.external_url + std::string(api::token_path),
                                                     .service = std::string(origin.substr(origin.find("//") + 2))};
@@ -67,7 +66,9 @@ Logins::Logins(io::Clock& clock, io::Random& random, io::asio::EventLoops& loops
 }
 
 // Features are configured in this order, so a later one can use what an earlier one put into the settings.
-void Logins::make_features() {}
+void Logins::make_features() {
+  features_.push_back(std::make_unique<AccountService>(ports_));
+}
 
 Result<void> Logins::configure(const config::Config& config) {
   HANSA_TRY(auth::AuthSettings settings, core_settings(config.http, ports_));

@@ -1,5 +1,5 @@
 // Helpers for encoding and decoding records as JSON. They preserve unknown fields, reject newer formats and convert
-// nlohmann exceptions to errors. Private to catalog/records.
+// nlohmann exceptions to errors. Only for the source files that define records.
 #pragma once
 
 #include <nlohmann/json.hpp>

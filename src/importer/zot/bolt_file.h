@@ -17,5 +17,10 @@ std::unique_ptr<RecordSource> bolt_bucket(io::Disk& disk, std::string path, std:
 
 // Returns a short text that differs between databases, and does not change while the file is unchanged. Blocks.
 Result<std::string> bolt_fingerprint(io::Disk& disk, const std::string& path);
+// Returns the id under which an import remembers the database. Each member of a zot cluster has a file of its own.
+inline Result<std::string> bolt_source_id(io::Disk& disk, const std::string& path) {
+  HANSA_TRY(const std::string fingerprint, bolt_fingerprint(disk, path));
+  return "meta.db-" + fingerprint;
+}
 
 }  // namespace hansa::importer::zot

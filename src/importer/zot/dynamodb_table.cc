@@ -19,6 +19,21 @@ std::optional<std::string> attribute_text(const nlohmann::json& item, const std:
   return value->get<std::string>();
 }
 
+// Removes the type names from maps, lists and strings. Other values become null. DynamoDB nests at most 32 levels.
+nlohmann::json without_types(const nlohmann::json& attribute) {
+  if (attribute.contains("S")) return attribute["S"];
+  const char* const container = attribute.contains("M") ? "M" : "L";
+  if (!attribute.contains(container)) return nullptr;
+  nlohmann::json plain = attribute[container];
+  for (nlohmann::json& element : plain) element = without_types(element);
+  return plain;
+}
+
+std::optional<std::string> record_value(const nlohmann::json& item, const std::string& name) {
+  if (item.contains(name) && item[name].contains("M")) return without_types(item[name]).dump();
+  return attribute_text(item, name, "B").and_then(crypto::base64_decode);
+}
+
 class DynamoDbTable final : public RecordSource {
  public:
   DynamoDbTable(std::unique_ptr<meta::dynamodb::Client> client, std::string table, std::string attribute)
@@ -38,7 +53,7 @@ class DynamoDbTable final : public RecordSource {
       finished_ = last_key_.is_null();
       for (const auto& item : (*page)["Items"]) {
         auto key = attribute_text(item, "TableKey", "S");
-        auto value = attribute_text(item, attribute_, "B").and_then(crypto::base64_decode);
+        auto value = record_value(item, attribute_);
         if (key && value) records.push_back({*std::move(key), *std::move(value)});
       }
     }

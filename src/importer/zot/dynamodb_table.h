@@ -9,8 +9,8 @@
 
 namespace hansa::importer::zot {
 
-// Returns the key and the binary attribute `attribute` of each item that has one. The source fails with the errors of
-// the client. It needs the permission dynamodb:Scan.
+// Returns the key and the attribute `attribute` of each item that has one. A binary attribute is returned as it is, and
+// a map as plain JSON. The source fails with the errors of the client. It needs the permission dynamodb:Scan.
 std::unique_ptr<RecordSource> dynamodb_table(std::unique_ptr<meta::dynamodb::Client> client, std::string table,
                                              std::string attribute);
 

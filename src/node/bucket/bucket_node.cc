@@ -128,7 +128,7 @@ io::Task<Result<void>> BucketNode::open() {
   open_registry(bucket_options().node, bucket_options().node, std::move(cluster));
   start_mirror();
   set_activity("registering with the cluster");
-  if (group_) HANSA_CO_CHECK(co_await group_->join(*registry_, mirror_.get(), scope_));
+  if (group_) HANSA_CO_CHECK(co_await group_->join(*registry_, peer_verbs(), scope_));
   HANSA_CO_CHECK(co_await adoption::adopt_at_start(adoption_ports()));
   create_maintenance();
   if (group_) {

@@ -76,16 +76,14 @@ PeerGroup::PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, cat
                                      [this] { return traffic_of_others(); });
 }
 
-void PeerGroup::serve(registry::RegistryService& registry, mirror::Mirror* mirror) {
+void PeerGroup::serve(registry::RegistryService& registry, cluster::PeerDispatch verbs) {
   registry_ = &registry;
   if (parts_.ports.peer_directory != nullptr) {
     parts_.ports.peer_directory->set([this](const io::NodeId& id) { return address_of(id); });
   }
-  auto dispatch = std::make_shared<cluster::PeerDispatch>();
+  auto dispatch = std::make_shared<cluster::PeerDispatch>(std::move(verbs));
   heartbeats_.serve(*dispatch, members_->self().value());
   exchange_.serve(*dispatch);
-  registry.serve(*dispatch);
-  if (mirror != nullptr) mirror->serve(*dispatch);
   if (meta::log::Store* store = parts_.log_store) {
     for (const std::string_view verb : {meta::log::append_verb, meta::log::entries_verb}) {
       dispatch->on(std::string(verb),
@@ -97,9 +95,9 @@ void PeerGroup::serve(registry::RegistryService& registry, mirror::Mirror* mirro
   });
 }
 
-io::Task<Result<void>> PeerGroup::join(registry::RegistryService& registry, mirror::Mirror* mirror,
+io::Task<Result<void>> PeerGroup::join(registry::RegistryService& registry, cluster::PeerDispatch verbs,
                                        io::TaskScope& scope) {
-  serve(registry, mirror);
+  serve(registry, std::move(verbs));
   HANSA_CO_CHECK(co_await member_.start());
   if (parts_.log_store != nullptr) {
     parts_.log_store->set_peers(

@@ -17,6 +17,7 @@
 #include "cluster/membership/member_watch.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/stateless_member.h"
+#include "cluster/peer_dispatch.h"
 #include "cluster/status/health.h"
 #include "node/node.h"
 #include "node/traffic_watch.h"
@@ -42,7 +43,7 @@ class PeerGroup {
     return {.peers = *parts_.ports.peers, .members = *members_, .heartbeats = heartbeats_};
   }
   // Serves the peer verbs, registers the node and starts the background tasks in `scope`.
-  io::Task<Result<void>> join(registry::RegistryService& registry, mirror::Mirror* mirror, io::TaskScope& scope);
+  io::Task<Result<void>> join(registry::RegistryService& registry, cluster::PeerDispatch verbs, io::TaskScope& scope);
   // See Node::begin_shutdown().
   void begin_shutdown() { heartbeats_.begin_shutdown(); }
   // Refuses further peer requests, and lets the commit log write without peers.
@@ -62,7 +63,7 @@ class PeerGroup {
  private:
   class RunningRequests;
   PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, catalog::NodeRecord record);
-  void serve(registry::RegistryService& registry, mirror::Mirror* mirror);
+  void serve(registry::RegistryService& registry, cluster::PeerDispatch verbs);
   cluster::MemberLoad sample_load() const;
   std::vector<io::NodeId> ranked_writers() const;
   std::optional<std::string> address_of(const io::NodeId& id) const;

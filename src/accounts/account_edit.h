@@ -1,0 +1,52 @@
+// AccountEdit builds one commit that adds or removes sessions and keys of one user. It keeps the user's record and the
+// totals in step with them, and its commit conflicts with every other edit of that user. Private to this module.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "accounts/records.h"
+#include "catalog/plan/plan.h"
+
+namespace hansa::accounts {
+
+// The numbers of all users together. Each TotalsRecord admits its share.
+inline constexpr std::size_t max_sessions = 64'000;
+inline constexpr std::size_t max_api_keys = 64'000;
+inline constexpr std::size_t max_groups_bytes = 48 * 1024;  // Of one user and origin.
+inline constexpr std::size_t max_keys_per_edit = 16;        // Added or removed. The largest keys then fit in a commit.
+
+class AccountEdit {
+ public:
+  // `planning` must outlive the edit.
+  static Result<AccountEdit> begin(const catalog::Planning& planning, std::string user);
+
+  // These return the records as they were before the edit, oldest first.
+  Result<std::vector<SessionRecord>> sessions() const;
+  Result<std::vector<ApiKeyRecord>> api_keys() const;
+  std::size_t api_key_count() const { return record_.api_keys.size(); }
+  bool has_groups(const std::string& origin) const { return record_.groups.contains(origin); }
+
+  // Fails with too_large beyond max_groups_bytes.
+  Result<void> set_groups(const std::string& origin, std::vector<std::string> groups);
+  // These fail with too_many if the registry has reached its limit.
+  Result<void> add(SessionRecord session);
+  Result<void> add(ApiKeyRecord key);
+  void remove(const SessionRecord& session);
+  void remove(const ApiKeyRecord& key);
+
+  // Returns an empty plan if nothing was added or removed.
+  catalog::Plan finish() &&;
+
+ private:
+  AccountEdit(const catalog::Planning& planning, std::string user);
+
+  catalog::Snapshot* view_;
+  std::string user_;
+  meta::Commit commit_;
+  UserRecord record_;
+  TotalsRecord totals_;
+};
+
+}  // namespace hansa::accounts

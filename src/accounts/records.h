@@ -1,0 +1,119 @@
+// Keys and values of the account records in the metadata store (docs/design/accounts.md). The values have the format of
+// the catalog's records, and the decode functions fail like theirs. Times are wall-clock milliseconds since 1970.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "accounts/scopes.h"
+#include "base/result.h"
+#include "catalog/records/records.h"
+
+namespace hansa::accounts {
+
+namespace keys {
+inline constexpr std::string_view session_prefix = "account/session/";
+inline constexpr std::string_view api_key_prefix = "account/key/";
+inline constexpr std::string_view signing_keys = "account/signing-keys";
+std::string session(std::string_view id);
+std::string api_key(std::string_view id);
+std::string key_hash(std::string_view hash);
+std::string import_marker(std::string_view source);
+// These take a user's name, which the key contains only as a hash.
+std::string user(std::string_view name);
+std::string marks(std::string_view name);
+std::string totals(std::string_view name);
+}  // namespace keys
+
+// Users are spread over this many TotalsRecords, so that concurrent logins rarely conflict.
+inline constexpr std::size_t totals_shards = 16;
+
+// An origin names the source that vouched for a user.
+inline constexpr std::string_view htpasswd_origin = "htpasswd";
+inline constexpr std::string_view ldap_origin = "ldap";
+inline constexpr std::string_view zot_origin = "zot";  // zot does not record where the owner of a key came from.
+inline constexpr std::string_view openid_origin_prefix = "openid:";
+inline std::string openid_origin(std::string_view provider) {
+  return std::string(openid_origin_prefix).append(provider);
+}
+
+// Exists while the user has a session or a key. Every commit that adds or removes one compares and writes this record.
+struct UserRecord : catalog::RecordBase {
+  std::map<std::string, std::vector<std::string>> groups;  // By origin, as of the latest login.
+  std::vector<std::string> sessions;                       // Ids, oldest first.
+  std::vector<std::string> api_keys;                       // Ids, oldest first.
+};
+
+struct TotalsRecord : catalog::RecordBase {
+  std::uint64_t sessions = 0;
+  std::uint64_t api_keys = 0;
+};
+
+struct SessionRecord : catalog::RecordBase {
+  std::string id;  // A hash of the secret in the cookie.
+  std::string user;
+  std::string origin;
+  std::string password_fingerprint;  // Of the htpasswd entry. Empty for other origins.
+  std::string user_agent;
+  std::string address;
+  std::int64_t created_ms = 0;
+  std::int64_t expires_ms = 0;
+};
+
+struct ApiKeyRecord : catalog::RecordBase {
+  std::string id;    // A UUID.
+  std::string hash;  // See hash_of_api_key().
+  std::string user;
+  std::string origin;
+  std::string parent;  // The id of the key that created this one, or empty.
+  std::string label;
+  std::string user_agent;
+  std::vector<std::string> scopes;
+  std::shared_ptr<const ScopePolicy> policy;  // Compiled from `scopes` by the decoder. Null if there are none.
+  std::vector<std::string> zot_scopes;        // Free text from zot, which is only shown.
+  bool imported = false;
+  std::int64_t created_ms = 0;
+  std::int64_t expires_ms = 0;    // 0 means never.
+  std::int64_t last_used_ms = 0;  // 0 means never.
+
+  bool expired_at(std::int64_t now_ms) const { return expires_ms != 0 && now_ms >= expires_ms; }
+};
+
+// Leads from the hash of a key to its id. That of an imported key outlives the key, so that no import restores it.
+struct KeyHashRecord : catalog::RecordBase {
+  std::string id;
+};
+
+struct SigningKeysRecord : catalog::RecordBase {
+  struct Key {
+    std::string id;
+    std::string salt;  // The key is derived from it and the node's secret.
+    std::int64_t created_ms = 0;
+    std::int64_t retired_ms = 0;  // 0 for the current key.
+  };
+  std::vector<Key> keys;  // Oldest first. The last one is current. Never empty.
+};
+
+struct MarksRecord : catalog::RecordBase {
+  std::vector<std::string> stars;
+  std::vector<std::string> bookmarks;
+};
+
+struct StarCountRecord : catalog::RecordBase {
+  std::uint64_t count = 0;
+};
+
+// Both are defined for each of the records above.
+template <class Record>
+std::string encode(const Record& record);
+template <class Record>
+Result<Record> decode(std::string_view value);
+
+// Fails with ErrorCode::invalid if a record cannot hold the name unchanged.
+Result<void> check_user_name(std::string_view name);
+
+}  // namespace hansa::accounts

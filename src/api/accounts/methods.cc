@@ -1,0 +1,69 @@
+#include "api/accounts/methods.h"
+
+namespace hansa::api {
+
+io::Task<auth::Verdict> SessionLogin::authenticate(const auth::Credentials& credentials) {
+  return by_id(session_id_in(credentials.cookies), credentials.client);
+}
+
+io::Task<auth::Verdict> SessionLogin::by_id(std::string id, std::string client) {
+  if (id.empty()) co_return std::nullopt;
+  HANSA_CO_TRY(const auto session, co_await sessions_.find(id, std::move(client)));
+  Owners::Groups groups = session ? owners_->groups_for(session) : std::nullopt;
+  if (!groups) co_return std::nullopt;
+  co_return auth::Login{.identity = {.user = session.record->user,
+                                     .groups = *std::move(groups),
+                                     .method = auth::Method::session,
+                                     .credential = std::move(id)}};
+}
+
+io::Task<Result<std::vector<std::string>>> SessionLogin::start(const auth::Login& login,
+                                                               const auth::Credentials& credentials) {
+  // A client that sends its password along with its cookie must not cause a commit with each request. The ping is where
+  // people log in, so it always starts a new session.
+  if (credentials.target.kind != auth::Target::Kind::ping) {
+    HANSA_CO_TRY(const auto existing, co_await authenticate(credentials));
+    if (existing && existing->identity.user == login.identity.user) co_return std::vector<std::string>();
+  }
+  const bool from_ldap = login.identity.method == auth::Method::ldap;
+  accounts::Login proven{.user = login.identity.user,
+                         .groups = login.identity.groups,
+                         .origin = std::string(from_ldap ? accounts::ldap_origin : accounts::htpasswd_origin),
+                         .password_fingerprint = login.password_fingerprint};
+  co_return co_await browsers_.start(credentials, std::move(proven));
+}
+
+io::Task<auth::Verdict> ApiKeyLogin::verify(const auth::UserPassword& sent) {
+  if (!owns(sent)) co_return std::nullopt;
+  HANSA_CO_TRY(const auto key, co_await keys_.find_by_secret(sent.password));
+  co_return co_await admit(key, sent.user);
+}
+
+io::Task<auth::Verdict> ApiKeyLogin::by_id(const auth::Identity& named) {
+  HANSA_CO_TRY(const auto key, co_await keys_.find(named.credential));
+  co_return co_await admit(key, named.user);
+}
+
+io::Task<auth::Verdict> ApiKeyLogin::admit(const accounts::Credential<accounts::ApiKeyRecord>& key,
+                                           const std::string& user) {
+  if (!key || key.record->user != user) co_return std::nullopt;
+  HANSA_CO_TRY(Owners::Groups groups, co_await owners_->groups_for(key));
+  if (!groups) co_return std::nullopt;
+  keys_.note_use(*key.record);
+  const auto& scopes = key.record->policy;
+  co_return auth::Login{.identity = {.user = user,
+                                     .groups = *std::move(groups),
+                                     .method = auth::Method::api_key,
+                                     .credential = key.record->id},
+                        .rights = scopes ? auth::Rights::narrowed : auth::Rights::configured,
+                        .policy = scopes,
+                        .metrics_in_scope = scopes && scopes->allows_metrics()};
+}
+
+io::Task<auth::Verdict> AccountResolver::resolve(const auth::Identity& named) {
+  if (named.method == auth::Method::session) co_return co_await sessions_->by_id(named.credential, "");
+  if (named.method == auth::Method::api_key && keys_) co_return co_await keys_->by_id(named);
+  co_return std::nullopt;
+}
+
+}  // namespace hansa::api

@@ -1,0 +1,139 @@
+#include "cli/auth_command.h"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <cstddef>
+#include <cstdio>
+#include <nlohmann/json.hpp>
+#include <utility>
+#include <vector>
+
+#include "accounts/times.h"
+#include "admin/admin_socket.h"
+#include "cli/command_parts.h"
+#include "cli/help.h"
+#include "server/data_directory.h"
+
+namespace hansa::cli {
+namespace {
+
+using AuthColumns = std::vector<std::pair<const char*, const char*>>;  // The heading and the JSON field of each.
+
+Result<nlohmann::json> ask_auth(const std::string& root, const nlohmann::json& request) {
+  auto answer =
+      admin::request_answer(root, "auth " + request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  if (!answer) {
+    Error error = std::move(answer).error();
+    if (error.code == ErrorCode::not_found) error.message += "; hansa auth needs a running server (hansa serve)";
+    return error;
+  }
+  auto json = nlohmann::json::parse(*answer, nullptr, false);
+  if (!json.is_object()) return make_error(ErrorCode::corrupt, "the server's answer is not a JSON object");
+  return json;
+}
+
+// Labels and names come from users, so anything that a terminal could interpret is shown as a JSON escape.
+std::string auth_cell(const nlohmann::json& value) {
+  if (value.is_null() || value.empty()) return "-";
+  if (value == accounts::format_time(0)) return "never";
+  if (value.is_array()) {
+    std::string text;
+    for (const auto& item : value) text += (text.empty() ? "" : " ") + auth_cell(item);
+    return text;
+  }
+  const std::string escaped = value.dump(-1, ' ', true);
+  return value.is_string() ? escaped.substr(1, escaped.size() - 2) : escaped;
+}
+
+void print_auth_table(const nlohmann::json& items, const AuthColumns& columns) {
+  std::vector<std::string> lines(items.size() + 1);
+  for (const auto& [heading, field] : columns) {
+    const std::size_t longest = std::ranges::max(lines, {}, &std::string::size).size();
+    for (std::size_t row = 0; row < lines.size(); ++row) {
+      if (longest > 0) lines[row].resize(longest + 2, ' ');
+      lines[row] += row == 0 ? heading : auth_cell(items[row - 1].value(field, nlohmann::json()));
+    }
+  }
+  for (const std::string& line : lines) std::puts(line.c_str());
+}
+
+// Prints the list `name` of all pages of the answer to `request`.
+Result<void> print_auth_list(const std::string& root, nlohmann::json request, const char* name, bool as_json,
+                             const AuthColumns& columns) {
+  nlohmann::json items = nlohmann::json::array();
+  do {
+    HANSA_TRY(nlohmann::json page, ask_auth(root, request));
+    for (auto& item : page[name]) items.push_back(std::move(item));
+    request["after"] = page["next"];
+  } while (request["after"].is_string());
+  if (as_json) {
+    std::puts(nlohmann::json{{name, std::move(items)}}.dump().c_str());
+  } else {
+    print_auth_table(items, columns);
+  }
+  return {};
+}
+
+Result<void> revoke_credentials(const std::string& root, const char* kind, const char* noun, const std::string& id,
+                                const std::string& user) {
+  if (id.empty() && user.empty()) return {};
+  HANSA_TRY(nlohmann::json answer, ask_auth(root, {{"verb", "revoke"}, {"kind", kind}, {"id", id}, {"user", user}}));
+  std::printf("revoked %s %s%s\n", answer["revoked"].dump().c_str(), noun, answer["revoked"] == 1 ? "" : "s");
+  return {};
+}
+
+Result<void> run_auth_verb(const std::string& root, const std::string& verb, const AuthArguments& arguments) {
+  if (verb == "revoke") {
+    // Sessions end first, because one could create another key.
+    HANSA_CHECK(revoke_credentials(root, "sessions", "session", arguments.session, arguments.user));
+    return revoke_credentials(root, "apiKeys", "API key", arguments.key, arguments.user);
+  }
+  if (verb == "signing-keys" || verb == "rotate") {
+    return print_auth_list(root, {{"verb", verb}, {"revokeOld", arguments.revoke_old}}, "signingKeys", arguments.json,
+                           {{"ID", "id"}, {"CURRENT", "current"}, {"RETIRED", "retiredAt"}});
+  }
+  const char* const kind = verb == "sessions" ? "sessions" : "apiKeys";
+  const AuthColumns session_columns = {{"ID", "id"},           {"USER", "user"},         {"ORIGIN", "origin"},
+                                       {"ADDRESS", "address"}, {"CREATED", "createdAt"}, {"EXPIRES", "expiresAt"}};
+  const AuthColumns key_columns = {
+      {"ID", "uuid"},     {"USER", "user"},    {"EXPIRES", "expirationDate"}, {"LAST USED", "lastUsed"},
+      {"LABEL", "label"}, {"SCOPES", "scopes"}};
+  return print_auth_list(root, {{"verb", "list"}, {"kind", kind}, {"user", arguments.user}}, kind, arguments.json,
+                         verb == "sessions" ? session_columns : key_columns);
+}
+
+}  // namespace
+
+void add_auth_command(CLI::App& app, AuthArguments& arguments) {
+  arguments.command = app.add_subcommand("auth", "List or revoke sessions and API keys, or rotate the signing key");
+  arguments.command->footer(auth_help)->require_subcommand(1);
+  const auto add = [&arguments](const char* name, const char* description) {
+    CLI::App* const command = arguments.command->add_subcommand(name, description);
+    command->add_option("CONFIG", arguments.config, "Configuration file of the running server");
+    return command;
+  };
+  // An unset shell variable must not pass for "all users" or for a successful revocation.
+  const auto not_empty = [](const std::string& value) { return std::string(value.empty() ? "must not be empty" : ""); };
+  for (CLI::App* list : {add("sessions", "List the login sessions"), add("keys", "List the API keys")}) {
+    list->add_option("--user", arguments.user, "Only those of this user")->check(not_empty);
+    list->add_flag("--json", arguments.json, "Print JSON");
+  }
+  auto* what = add("revoke", "Revoke a session, an API key, or all of a user's")->add_option_group("What to revoke");
+  what->add_option("--session", arguments.session, "Id of a session")->check(not_empty);
+  what->add_option("--key", arguments.key, "Id of an API key")->check(not_empty);
+  what->add_option("--user", arguments.user, "All sessions and API keys of this user")->check(not_empty);
+  what->require_option(1);
+  add("signing-keys", "List the keys that sign tokens")->add_flag("--json", arguments.json, "Print JSON");
+  add("rotate", "Replace the key that signs tokens")
+      ->add_flag("--revoke-old", arguments.revoke_old, "Invalidate all tokens that have been issued");
+}
+
+int run_auth_command(const AuthArguments& arguments) {
+  const auto config = load_or_default(arguments.config);
+  if (!config) return fail(config.error());
+  const std::string verb = arguments.command->get_subcommands().front()->get_name();
+  const auto done = run_auth_verb(server::node_directory(*config), verb, arguments);
+  return done ? 0 : fail(done.error());
+}
+
+}  // namespace hansa::cli

@@ -1,0 +1,15 @@
+// The part of `hansa import` that takes over API keys, stars and bookmarks from the meta.db of a zot root directory.
+#pragma once
+
+#include <string>
+
+#include "base/log.h"
+#include "base/result.h"
+#include "cli/offline_node.h"
+
+namespace hansa::cli {
+
+// Imports from `source`/meta.db and prints a summary. Fails if the file is missing or a user's data was skipped.
+Result<void> import_users(OfflineNode& offline, const std::string& source, Logger& log);
+
+}  // namespace hansa::cli

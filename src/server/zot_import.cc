@@ -1,0 +1,120 @@
+#include "server/zot_import.h"
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "http/curl/client.h"
+#include "importer/zot/bolt_file.h"
+#include "importer/zot/download_counts.h"
+#include "importer/zot/dynamodb_table.h"
+#include "importer/zot/redis_hash.h"
+#include "importer/zot/repo_meta.h"
+#include "importer/zot/user_data.h"
+#include "server/system_ports.h"
+
+namespace hansa::server {
+namespace {
+
+namespace zot = importer::zot;
+
+struct ZotTable {
+  std::string_view name;                                     // Of the bbolt bucket, Redis hash or DynamoDB attribute.
+  std::string config::DynamoDb::* dynamodb_table = nullptr;  // The setting with the name of the DynamoDB table.
+  const char* dynamodb_key = "";                             // The configuration key of that setting.
+};
+
+struct ZotSource {
+  std::string id;
+  std::unique_ptr<io::HttpClient> http;        // Only for DynamoDB.
+  std::unique_ptr<zot::RecordSource> records;  // Null if zot left no database.
+};
+
+Result<ZotSource> open_zot_source(const ClusterEnvironment& env, const config::Storage& storage,
+                                  const ZotTable& table) {
+  const std::string name(table.name);
+  ZotSource source;
+  if (storage.dynamodb) {
+    const std::string& table_name = *storage.dynamodb.*table.dynamodb_table;
+    if (table_name.empty()) return source;
+    meta::dynamodb::Settings settings;
+    settings.endpoint = storage.dynamodb->endpoint;
+    settings.region = storage.dynamodb->region;
+    settings.table_key = table.dynamodb_key;
+    source.http = http::curl::make_client(env.loops);
+    const auto ports = system_driver_ports(*source.http, env.disk, env.clock, env.random, env.log);
+    HANSA_TRY(auto client, meta::dynamodb::Client::open(ports, settings));
+    source.id = "dynamodb";
+    source.records = zot::dynamodb_table(std::move(client), table_name, name);
+  } else if (storage.redis) {
+    source.id = "redis";
+    source.records = zot::redis_hash(*storage.redis, name);
+  } else if (const std::string path = storage.root + "/meta.db"; env.disk.info(path)) {
+    HANSA_TRY(source.id, zot::bolt_source_id(env.disk, path));
+    source.records = zot::bolt_bucket(env.disk, path, name);
+  }
+  return source;
+}
+
+using ZotImport = std::function<io::Task<Result<void>>(ZotSource&)>;
+
+io::Task<void> keep_import_outcome(const ZotImport& import, ZotSource& source, Result<void>& outcome) {
+  outcome = co_await import(source);
+  if (!outcome) outcome = std::move(outcome).error().with_context(source.records->location());
+}
+
+// Runs `import` if zot left a database. Being stopped is not an error.
+Result<void> import_zot_table(const ClusterEnvironment& env, const config::Storage& storage, const ZotTable& table,
+                              const ZotImport& import, const std::function<bool()>& stop) {
+  HANSA_TRY(ZotSource source, open_zot_source(env, storage, table));
+  Result<void> outcome;
+  if (source.records) {
+    io::asio::run_until_stopped(env.loops.executor(0), keep_import_outcome(import, source, outcome), stop);
+  }
+  if (!outcome && outcome.error().code == ErrorCode::cancelled) return {};
+  return outcome;
+}
+
+io::Task<Result<void>> import_downloads_from(ZotSource& source, catalog::Catalog& catalog, Logger& log) {
+  HANSA_CO_TRY(const auto report, co_await zot::import_download_counts(catalog, *source.records, source.id, log));
+  if (report.repositories > 0) {
+    log.info("imported zot's download counts", {{"source", source.records->location()},
+                                                {"repositories", report.repositories},
+                                                {"downloads", report.downloads}});
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> import_users_from(ZotSource& source, accounts::Accounts& accounts, Logger& log) {
+  HANSA_CO_TRY(const auto report, co_await zot::import_user_data(accounts, *source.records, source.id, log));
+  if (report.api_keys + report.marks > 0) {
+    log.info("imported zot's API keys, stars and bookmarks",
+             {{"source", source.records->location()}, {"api_keys", report.api_keys}, {"marks", report.marks}});
+  }
+  co_return Result<void>{};
+}
+
+}  // namespace
+
+void import_zot_downloads(const ClusterEnvironment& environment, const config::Storage& storage,
+                          catalog::Catalog& catalog, const std::function<bool()>& stop) {
+  const ZotTable table{zot::repo_meta_table, &config::DynamoDb::repo_meta_table, "repoMetaTablename"};
+  const auto import = [&](ZotSource& source) { return import_downloads_from(source, catalog, environment.log); };
+  if (const auto done = import_zot_table(environment, storage, table, import, stop); !done) {
+    environment.log.warn("failed to import zot's download counts; the next start tries again",
+                         {{"error", done.error().message}});
+  }
+}
+
+void import_zot_users(const ClusterEnvironment& environment, const config::Storage& storage,
+                      accounts::Accounts& accounts, const std::function<bool()>& stop) {
+  const ZotTable table{zot::user_data_table, &config::DynamoDb::user_data_table, "userDataTablename"};
+  const auto import = [&](ZotSource& source) { return import_users_from(source, accounts, environment.log); };
+  if (const auto done = import_zot_table(environment, storage, table, import, stop); !done) {
+    environment.log.warn("failed to import zot's API keys, stars and bookmarks; the next start tries again",
+                         {{"error", done.error().message}});
+  }
+}
+
+}  // namespace hansa::server
