@@ -36,6 +36,7 @@ include(cmake/etcd_proto.cmake)
 include(cmake/precompiled_headers.cmake)
 include(cmake/modules.cmake)
 hansa_add_modules(tools/modules.txt)
+include(cmake/search_schema.cmake)
 include(cmake/ui.cmake)
 
 # These modules are not on the path of a client request. Optimising them for size saves compile time and memory.

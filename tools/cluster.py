@@ -31,6 +31,8 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 START_SECONDS = 120  # for all nodes to be ready and join; allows for slow fsyncs on a busy machine
 STOP_SECONDS = 60
 VOTERS = 3
+# `up` serves search and the web interface, as `hansa serve` does without a configuration.
+WEB_UI = {'extensions': {'search': {'enable': True}, 'ui': {'enable': True}}}
 # The default range is below the ports of outgoing connections, so the ports of a stopped node stay free.
 # HANSA_PORT_RANGE=FIRST-LAST overrides it; each test worker has its own range (tests/conftest.py).
 DEFAULT_PORT_RANGE = '15000-30999'
@@ -457,7 +459,7 @@ class BucketCluster(Cluster):
         self.servers = [store_servers.KINDS[name](self.directory / name, ports) for name, ports in (servers or {}).items()]
 
     @classmethod
-    def create(cls, directory, count, dynamodb, report):
+    def create(cls, directory, count, dynamodb, report, extra):
         kinds = [store_servers.S3] + [store_servers.DynamoDb] * dynamodb
         for kind in kinds:
             kind.require()
@@ -465,7 +467,7 @@ class BucketCluster(Cluster):
         storage = {'storageDriver': store_servers.s3_driver(cluster.servers[0].url, '/registry')}
         if dynamodb:
             storage['cacheDriver'] = store_servers.dynamodb_driver(cluster.servers[1].url)
-        cluster.prepare(count, {'storage': storage})
+        cluster.prepare(count, {'storage': storage, **extra})
         return cluster
 
     def binaries(self):
@@ -555,10 +557,10 @@ def up_command(options):
                                f'remove it with ./dev cluster down --wipe --dir {cluster.directory}')
         report(f'restarting the cluster in {cluster.directory} with its existing data')
     elif options.store:
-        cluster = BucketCluster.create(options.dir, options.nodes or 3, options.metadata == 'dynamodb', report)
+        cluster = BucketCluster.create(options.dir, options.nodes or 3, options.metadata == 'dynamodb', report, WEB_UI)
     else:
         cluster = Cluster(options.dir, report)
-        cluster.prepare(options.nodes or 3)
+        cluster.prepare(options.nodes or 3, WEB_UI)
     try:
         cluster.up()
     except (ClusterError, store_servers.ServerError, KeyboardInterrupt, subprocess.TimeoutExpired):

@@ -18,10 +18,6 @@ ResponseTask ping(Call& call) {
   co_return response;
 }
 
-ResponseTask discover_extensions(Call&) {
-  co_return json_response(R"({"extensions":[]})");
-}
-
 std::vector<Route> routes() {
   using enum http::Method;
   const std::string manifest = "/v2/{name}/manifests/{reference}";
@@ -31,7 +27,6 @@ std::vector<Route> routes() {
   return {
       {get, "/v2/", Need::identity, ping},
       {get, "/v2/_catalog", Need::identity, list_repositories},
-      {get, "/v2/_oci/ext/discover", Need::identity, discover_extensions},
       {get, "/v2/{name}/tags/list", Need::read, list_tags},
       // This route returns an empty list even if the repository does not exist.
       {get, "/v2/{name}/referrers/{digest}", Need::read, list_referrers, small_body, Subject::request, true, false},

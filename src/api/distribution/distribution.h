@@ -2,7 +2,6 @@
 //
 //   ping        GET, HEAD /v2/
 //   catalog     GET /v2/_catalog                                   n, last
-//   extensions  GET /v2/_oci/ext/discover
 //   tags        GET /v2/{name}/tags/list                           n, last
 //   manifests   GET, HEAD, PUT, DELETE /v2/{name}/manifests/{reference}   PUT: tag (repeatable)
 //   referrers   GET /v2/{name}/referrers/{digest}                  artifactType (repeatable), n, last

@@ -8,7 +8,6 @@ namespace hansa::api::distribution {
 using ResponseTask = io::Task<Result<http::Response>>;
 
 ResponseTask ping(Call& call);
-ResponseTask discover_extensions(Call& call);
 
 // lists.cc
 ResponseTask list_repositories(Call& call);

@@ -346,9 +346,5 @@ TEST(PullSpan, ReachesEndOnlyIfResponseEndsWithLastByte) {
   EXPECT_EQ(span_of("bytes=-5,0-9"), (PullSpan{.offset = 0, .length = 1}));
 }
 
-TEST_F(PullTest, ExtensionsAreDiscoverable) {
-  EXPECT_EQ(text_of(fixture.get("/v2/_oci/ext/discover")), R"({"extensions":[]})");
-}
-
 }  // namespace
 }  // namespace hansa::api::distribution

@@ -1,0 +1,12 @@
+# Embeds the GraphQL schema in the module `api/search`. The generated source changes only if the schema does.
+set(schema_file ${CMAKE_SOURCE_DIR}/src/api/search/schema.graphql)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${schema_file})
+file(READ ${schema_file} schema)
+file(CONFIGURE OUTPUT generated/search_schema.cc @ONLY CONTENT [[
+#include "api/search/schema_text.h"
+
+std::string_view hansa::api::search::schema_text() {
+  return R"schema(@schema@)schema";
+}
+]])
+target_sources(hansa_api_search PRIVATE ${CMAKE_BINARY_DIR}/generated/search_schema.cc)

@@ -1,0 +1,197 @@
+#include "api/search/queries.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "api/search/arguments.h"
+#include "api/search/objects.h"
+#include "oci/digest.h"
+
+namespace hansa::api::search {
+namespace {
+
+using graphql::Field;
+using graphql::Output;
+using hansa::search::Image;
+using hansa::search::Page;
+using hansa::search::Referrer;
+using hansa::search::Repository;
+using hansa::search::Sort;
+
+constexpr std::string_view unknown_repository = "repo metadata not found for given repo name";
+
+bool is_missing_or_hidden(const Error& error) {
+  return error.code == ErrorCode::denied || error.code == ErrorCode::not_found;
+}
+
+// Returns the error with zot's text. zot has different texts for a missing repository in different queries.
+Error lookup_error(Error error, std::string_view repository_text, const std::string& image = {}) {
+  if (!is_missing_or_hidden(error)) return error;
+  const bool only_image = error.code == ErrorCode::not_found && error.subject == Subject::manifest;
+  return make_error(ErrorCode::not_found, only_image ? "can't find image: " + image : std::string(repository_text));
+}
+
+Output items_output(const Page<Image>& page, const auth::Access& caller) {
+  return graphql::list(page.items, [&](const Image& image) { return image_output(image, caller); });
+}
+
+Output items_output(const Page<Repository>& page, const auth::Access& caller) {
+  return graphql::list(page.items, [&](const Repository& repository) { return repository_output(repository, caller); });
+}
+
+// Serves PaginatedImagesResult, PaginatedReposResult and GlobalSearchResult. `items` is the field with the page.
+template <class Item>
+Output page_output(const Page<Item>& page, const auth::Access& caller, std::string_view items = "Results") {
+  return graphql::object([&page, &caller, items](std::string_view field) -> Output {
+    if (field == "Page") return page_info_output(page.total, page.items.size());
+    if (field == items) return items_output(page, caller);
+    return field == "Repos" ? Output() : Output(Output::List{});
+  });
+}
+
+bool has_child(const Field& field, std::string_view name) {
+  return std::ranges::any_of(field.fields, [&](const Field& child) { return child.name() == name; });
+}
+
+// An empty list or an empty type accepts every referrer.
+bool has_wanted_type(const Referrer& referrer, const graphql::Value& types) {
+  return types.items.empty() || std::ranges::any_of(types.items, [&](const graphql::Value& type) {
+           return type.text.empty() || type.text == referrer.artifact_type;
+         });
+}
+
+}  // namespace
+
+template <class Data>
+const Data& Queries::keep(Data data) {
+  const auto kept = std::make_shared<const Data>(std::move(data));
+  kept_ = kept;
+  return *kept;
+}
+
+io::Task<Result<void>> Queries::open_session() {
+  if (!session_) {
+    HANSA_CO_TRY(session_, co_await search_.open(caller_));
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<Output>> Queries::resolve(const Field& field) {
+  kept_.reset();
+  const std::string& name = field.name();
+  // An empty list would say that there are no vulnerabilities.
+  if (name.contains("CVE")) co_return make_error(ErrorCode::unsupported, "cve search is disabled");
+  if (name == "Catalog") co_return co_await catalog(field);
+  HANSA_CO_CHECK(co_await open_session());
+  if (name == "GlobalSearch") co_return co_await global_search(field);
+  if (name == "Repository") co_return co_await repository(field);
+  if (name == "ExpandedRepoInfo") co_return co_await expanded_repository(field);
+  if (name == "Image") co_return co_await image(field);
+  if (name == "Referrers") co_return co_await referrers(field);
+  if (name == "BaseImageList" || name == "DerivedImageList") co_return co_await list_related(field);
+  if (name == "ImageList" || name == "ImageListForDigest" || name == "Tags") co_return co_await list_images(field);
+  if (name == "RepoListWithNewestImage" || name == "StarredRepos" || name == "BookmarkedRepos") {
+    co_return co_await list_repositories(field);
+  }
+  co_return graphql::unresolved(name);
+}
+
+Queries::Answer Queries::list_repositories(const Field& field) {
+  HANSA_CO_TRY(auto query, repository_query(field, Sort::updated));
+  if (field.name() == "StarredRepos") query.filter.starred = true;
+  if (field.name() == "BookmarkedRepos") query.filter.bookmarked = true;
+  HANSA_CO_TRY(auto page, co_await session_->repositories(std::move(query)));
+  co_return page_output(keep(std::move(page)), caller_);
+}
+
+Queries::Answer Queries::list_images(const Field& field) {
+  HANSA_CO_TRY(auto query, image_query(field, field.name() == "Tags" ? Sort::updated : Sort::relevance));
+  query.repository = field.arguments["repo"].text;
+  query.tag_contains = field.arguments["query"].text;
+  if (const graphql::Value* digest = field.arguments.find("id")) query.digest = digest->text;
+  HANSA_CO_TRY(auto page, co_await session_->images(std::move(query)));
+  co_return page_output(keep(std::move(page)), caller_);
+}
+
+Queries::Answer Queries::list_related(const Field& field) {
+  using hansa::search::Relation;
+  HANSA_CO_TRY(auto query, related_query(field, field.name() == "BaseImageList" ? Relation::base : Relation::derived));
+  auto page = co_await session_->related(std::move(query));
+  if (!page) co_return lookup_error(std::move(page).error(), "repository not found", field.arguments["image"].text);
+  co_return page_output(keep(*std::move(page)), caller_);
+}
+
+Queries::Answer Queries::global_search(const Field& field) {
+  HANSA_CO_TRY(GlobalQuery query, global_query(field));
+  if (auto* images = std::get_if<hansa::search::ImageQuery>(&query)) {
+    HANSA_CO_TRY(auto page, co_await session_->images(std::move(*images)));
+    co_return page_output(keep(std::move(page)), caller_, "Images");
+  }
+  HANSA_CO_TRY(auto page, co_await session_->repositories(std::get<hansa::search::RepositoryQuery>(std::move(query))));
+  co_return page_output(keep(std::move(page)), caller_, "Repos");
+}
+
+Queries::Answer Queries::repository(const Field& field) {
+  auto found = co_await session_->repository(field.arguments["name"].text, detail_of(field));
+  if (found) co_return repository_output(keep(*std::move(found)), caller_);
+  if (is_missing_or_hidden(found.error())) co_return Output();
+  co_return std::move(found).error();
+}
+
+Queries::Answer Queries::expanded_repository(const Field& field) {
+  const std::string& name = field.arguments["repo"].text;
+  auto summary = co_await session_->repository(name, detail_of(field));
+  if (!summary) co_return lookup_error(std::move(summary).error(), unknown_repository);
+  Page<Image> images;
+  if (has_child(field, "Images")) {
+    hansa::search::ImageQuery query{.repository = name, .page = {.sort = Sort::updated}, .detail = detail_of(field)};
+    HANSA_CO_TRY(images, co_await session_->images(std::move(query)));
+  }
+  const auto& info = keep(std::pair(*std::move(summary), std::move(images)));
+  co_return graphql::object([this, &info](std::string_view member) {
+    return member == "Summary" ? repository_output(info.first, caller_) : items_output(info.second, caller_);
+  });
+}
+
+Queries::Answer Queries::image(const Field& field) {
+  const std::string& text = field.arguments["image"].text;
+  HANSA_CO_TRY(const ImageName name, parse_image_name(text));
+  auto found = co_await session_->image(name.repository, name.reference, detail_of(field));
+  if (!found) co_return lookup_error(std::move(found).error(), unknown_repository, text);
+  co_return image_output(keep(*std::move(found)), caller_);
+}
+
+Queries::Answer Queries::referrers(const Field& field) {
+  const std::string& digest = field.arguments["digest"].text;
+  if (!oci::Digest::parse(digest)) {
+    co_return make_error(ErrorCode::invalid, Subject::digest,
+                         "bad digest string from request " + graphql::in_quotes(digest));
+  }
+  auto found = co_await session_->referrers(field.arguments["repo"].text, digest);
+  if (!found && is_missing_or_hidden(found.error())) co_return Output(Output::List{});
+  if (!found) co_return std::move(found).error();
+  std::erase_if(*found, [&](const Referrer& referrer) {
+    return referrer.is_signature || !has_wanted_type(referrer, field.arguments["type"]);
+  });
+  co_return graphql::list(keep(*std::move(found)), referrer_output);
+}
+
+// The state of the index needs no session, so a client can learn why other queries fail.
+Queries::Answer Queries::catalog(const Field& field) {
+  hansa::search::Facets facets;
+  if (std::ranges::any_of(field.fields, [](const Field& child) {
+        return !child.name().starts_with("Index") && child.name() != "__typename";
+      })) {
+    HANSA_CO_CHECK(co_await open_session());
+    HANSA_CO_TRY(facets, co_await session_->facets({}));
+  }
+  const auto& summary = keep(std::pair(std::move(facets), search_.status()));
+  co_return catalog_output(summary.first, summary.second);
+}
+
+}  // namespace hansa::api::search

@@ -1,0 +1,28 @@
+// zot's extension endpoints (docs/reference/search.md):
+//
+//   GET, POST /v2/_zot/ext/search      The GraphQL API of schema.graphql.
+//   GET       /v2/_zot/ext/mgmt        The version and the login methods, for clients that have not logged in.
+//   PUT       /v2/_zot/ext/userprefs   Stars and bookmarks.
+//   GET       /v2/_oci/ext/discover    Which of these are enabled.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "accounts/preferences.h"
+#include "api/route.h"
+#include "api/search/server_info.h"
+#include "search/search.h"
+
+namespace hansa::api::search {
+
+// The objects must outlive the routes.
+struct Ports {
+  hansa::search::Search* search = nullptr;       // If null, only discovery is served.
+  accounts::Preferences* preferences = nullptr;  // If null, stars and bookmarks cannot be changed.
+  std::function<ServerInfo()> server_info;       // Called from any event loop.
+};
+
+std::vector<Route> routes(Ports ports);
+
+}  // namespace hansa::api::search

@@ -1,0 +1,42 @@
+#include "server/search_service.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "accounts/accounts.h"
+#include "api/search/routes.h"
+#include "server/version.h"
+
+namespace hansa::server {
+namespace {
+
+std::optional<api::search::ServerInfo::Logins> logins_of(const config::Http& http) {
+  if (!http.auth.has_methods()) return std::nullopt;
+  api::search::ServerInfo::Logins logins;
+  logins.passwords = !http.auth.htpasswd.empty();
+  logins.anonymous_access = http.policy && http.policy->admits_anonymous();
+  return logins;
+}
+
+}  // namespace
+
+void SearchService::configure(const config::Config& config) {
+  api::search::ServerInfo info{.version = std::string(version),
+                               .spec_version = std::string(config::spec_version),
+                               .extensions = {"metrics", "mgmt", "scrub", "search", "sync", "ui", "userprefs"},
+                               .logins = logins_of(config.http)};
+  const MutexLock lock(mutex_);
+  info_ = std::move(info);
+}
+
+std::vector<api::Route> SearchService::routes(node::Node& node, const config::Extensions& extensions) {
+  return api::search::routes({.search = node.search(),
+                              .preferences = extensions.ui ? &node.accounts().preferences() : nullptr,
+                              .server_info = [this] {
+                                const MutexLock lock(mutex_);
+                                return info_;
+                              }});
+}
+
+}  // namespace hansa::server

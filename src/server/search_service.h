@@ -1,0 +1,27 @@
+// Connects zot's extension endpoints (api/search) to the node and to the configuration.
+//
+// Thread safety: call it on the main thread. It must outlive the routes that it returns.
+#pragma once
+
+#include <vector>
+
+#include "api/route.h"
+#include "api/search/server_info.h"
+#include "base/mutex.h"
+#include "config/config.h"
+#include "node/node.h"
+
+namespace hansa::server {
+
+class SearchService {
+ public:
+  // Sets what mgmt reports. Call it whenever the login settings have been applied.
+  void configure(const config::Config& config);
+  std::vector<api::Route> routes(node::Node& node, const config::Extensions& extensions);
+
+ private:
+  Mutex mutex_;
+  api::search::ServerInfo info_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::server
