@@ -84,7 +84,8 @@ Value Coercer::substitute(const Value& variable, Type type, bool has_default) {
   if (value.is_null() && type.is_non_null()) {
     return reject(variable, "the variable " + in_quotes('$' + variable.text) + " must not be null here");
   }
-  return reserve(memory_of(value)) ? value : Value();
+  if (!reserve(memory_of(value))) return {};
+  return {.kind = value.kind, .text = value.text, .items = value.items};
 }
 
 Value Coercer::members(const Value& given, std::span<const FieldDefinition> definitions, std::string_view owner,

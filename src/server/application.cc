@@ -300,6 +300,7 @@ void Application::serve_api() {
   services.hydrate_blobs = [this] { return hydrate_blobs_.load(); };
   std::vector<api::Route> routes = api::distribution::routes();
   std::ranges::move(logins_->routes(), std::back_inserter(routes));
+  std::ranges::move(search_.routes(*node_, config_), std::back_inserter(routes));
   routes.push_back(api::cluster_operation_route(std::bind_front(&node::Node::cluster_operation, node_.get())));
   ready_ = true;
   startup_.finish(api::make_handler(std::move(services), std::move(routes)));

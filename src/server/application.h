@@ -32,6 +32,7 @@
 #include "server/member_bootstrap.h"
 #include "server/mirroring.h"
 #include "server/open_files.h"
+#include "server/search_service.h"
 #include "server/watch.h"
 
 namespace hansa::server {
@@ -98,6 +99,7 @@ class Application {
   std::unique_ptr<Mirroring> mirroring_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<Logins> logins_;
+  SearchService search_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;
   std::atomic<bool> ready_ = false;
   io::MonotonicTime extend_from_;            // When to ask the service manager for more startup time next.

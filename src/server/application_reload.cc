@@ -103,6 +103,7 @@ void Application::reload() {
   }
   watch_files();  // The password file may have a new path. Watch it before reading it.
   if (const auto configured = logins_->configure(config_)) {
+    search_.configure(config_);
     mirroring_->set_access(config_.http);
   } else {
     all_read = false;

@@ -15,6 +15,7 @@ std::optional<api::search::ServerInfo::Logins> logins_of(const config::Http& htt
   if (!http.auth.has_methods()) return std::nullopt;
   api::search::ServerInfo::Logins logins;
   logins.passwords = !http.auth.htpasswd.empty();
+  logins.api_keys = http.auth.api_keys;
   logins.anonymous_access = http.policy && http.policy->admits_anonymous();
   return logins;
 }
@@ -30,9 +31,10 @@ void SearchService::configure(const config::Config& config) {
   info_ = std::move(info);
 }
 
-std::vector<api::Route> SearchService::routes(node::Node& node, const config::Extensions& extensions) {
+std::vector<api::Route> SearchService::routes(node::Node& node, const config::Config& config) {
+  configure(config);
   return api::search::routes({.search = node.search(),
-                              .preferences = extensions.ui ? &node.accounts().preferences() : nullptr,
+                              .preferences = config.extensions.ui ? &node.accounts().preferences() : nullptr,
                               .server_info = [this] {
                                 const MutexLock lock(mutex_);
                                 return info_;

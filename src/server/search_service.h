@@ -15,9 +15,9 @@ namespace hansa::server {
 
 class SearchService {
  public:
-  // Sets what mgmt reports. Call it whenever the login settings have been applied.
+  std::vector<api::Route> routes(node::Node& node, const config::Config& config);
+  // Updates what mgmt reports. Call it after a reload has applied the login settings.
   void configure(const config::Config& config);
-  std::vector<api::Route> routes(node::Node& node, const config::Extensions& extensions);
 
  private:
   Mutex mutex_;

@@ -45,7 +45,6 @@ class Queries(unittest.TestCase):
         cls.server = stack.enter_context(ht.Server(directory, config=sc.ENABLED))
         cls.pushed = sc.push_catalog(cls.server)
         sc.await_index(cls.server)
-        ht.wait_for(lambda: sc.data(cls.server, '{Image(image: "artifacts/model:small") {Tag}}'), 60, 'the last push')
 
     def data(self, query, variables=None):
         return sc.data(self.server, '{' + query + '}', variables)
