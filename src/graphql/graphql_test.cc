@@ -20,7 +20,9 @@ using ::testing::StartsWith;
 
 constexpr std::string_view test_schema = R"(
 type Query { node: Node, strict: Node!, echo(text: String, texts: [String], page: Page, count: Int! = 7): String }
-type Node { name: String, bytes: String, large: String, broken: String, fatal: String!, next: Node, all: [Node], each: [Node!] }
+type Node {
+  name: String, bytes: String, large: String, broken: String, fatal: String!, next: Node, all: [Node], each: [Node!]
+}
 input Page { limit: Int, order: Order = UP }
 enum Order { UP DOWN }
 )";
@@ -157,8 +159,8 @@ TEST_F(GraphQlTest, BoundsTheDocument) {
 TEST_F(GraphQlTest, CostCountsExpandedFragments) {
   std::string document = "{node{...F0}} fragment F15 on Node {name}";
   for (int i = 0; i < 15; ++i) {
-    document += " fragment F" + std::to_string(i) + " on Node {" +
-                aliases("next{...F" + std::to_string(i + 1) + '}', 10) + '}';
+    document +=
+        " fragment F" + std::to_string(i) + " on Node {" + aliases("next{...F" + std::to_string(i + 1) + '}', 10) + '}';
   }
   EXPECT_THAT(run(document), HasSubstr("selections after its fragments are expanded"));
 }
@@ -179,9 +181,10 @@ TEST_F(GraphQlTest, StopsAtTheResponseLimitAlsoIfValuesAreDiscarded) {
 
 TEST(GraphQlRequestTest, RejectsMalformedAndExcessiveJson) {
   EXPECT_EQ(parse_request(R"({"query": "{a}", "operationName": null, "variables": null})")->document, "{a}");
-  for (const std::string& json : std::vector<std::string>{
-           "", "[]", "{", R"({"query": 1})", R"({"variables": []})", "{\"query\": \"\xff\"}",
-           "{\"a\":" + repeated("[", 100) + repeated("]", 100) + '}', "{\"a\":[" + repeated("0,", max_tokens) + "0]}"}) {
+  for (const std::string& json :
+       std::vector<std::string>{"", "[]", "{", R"({"query": 1})", R"({"variables": []})", "{\"query\": \"\xff\"}",
+                                "{\"a\":" + repeated("[", 100) + repeated("]", 100) + '}',
+                                "{\"a\":[" + repeated("0,", max_tokens) + "0]}"}) {
     EXPECT_FALSE(parse_request(json)) << json.substr(0, 40);
   }
 }

@@ -33,7 +33,7 @@ void SearchService::configure(const config::Config& config) {
 
 std::vector<api::Route> SearchService::routes(node::Node& node, const config::Config& config) {
   configure(config);
-  return api::search::routes({.search = node.search(),
+  return api::search::routes({.search = nullptr,
                               .preferences = config.extensions.ui ? &node.accounts().preferences() : nullptr,
                               .server_info = [this] {
                                 const MutexLock lock(mutex_);
