@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "config/section.h"
 #include "config/units.h"
 #include "mirror/content_rules.h"
 #include "upstream/remote/remote_client.h"
@@ -13,75 +14,7 @@
 namespace hansa::config {
 namespace {
 
-constexpr std::int64_t max_sync_count = 100'000;                           // For retries and concurrent requests.
-constexpr io::Duration max_sync_duration = std::chrono::hours(24 * 3650);  // Keeps deadlines from overflowing.
-
-// One object of the section. The getters return nullopt or an empty value for an absent key, and report invalid values.
-class SyncObject {
- public:
-  SyncObject(const Value* value, std::string path, Problems& problems)
-      : value_(value), path_(std::move(path)), problems_(problems) {}
-
-  const std::string& path() const { return path_; }
-  const Value* find(std::string_view key) const { return value_ == nullptr ? nullptr : value_->find(key); }
-  void error(std::string_view key, std::string_view what) const { problems_.error(path_of(key), what); }
-  void warn(std::string_view key, std::string_view what) const { problems_.warn(path_of(key), what); }
-  SyncObject object(std::string_view key) const { return {find(key), path_of(key), problems_}; }
-
-  std::vector<SyncObject> objects(std::string_view key) const {
-    std::vector<SyncObject> out;
-    const Value* list = find(key);
-    for (std::size_t i = 0; list != nullptr && i < list->items.size(); ++i) {
-      out.emplace_back(&list->items[i], path_of(key) + "[" + std::to_string(i) + "]", problems_);
-    }
-    return out;
-  }
-
-  std::optional<std::string> optional_text(std::string_view key) const {
-    const Value* found = find(key);
-    return found == nullptr ? std::nullopt : std::optional(found->text);
-  }
-  std::string text(std::string_view key) const { return optional_text(key).value_or(""); }
-
-  std::vector<std::string> texts(std::string_view key) const {
-    std::vector<std::string> out;
-    if (const Value* list = find(key)) {
-      for (const Value& item : list->items) out.push_back(item.text);
-    }
-    return out;
-  }
-
-  std::optional<bool> flag(std::string_view key) const { return optional_text(key).and_then(parse_bool); }
-
-  std::optional<std::int64_t> count(std::string_view key, std::int64_t least) const {
-    const auto number = optional_text(key).and_then(parse_integer);
-    if (!number || (*number >= least && *number <= max_sync_count)) return number;
-    error(key, "must be from " + std::to_string(least) + " to " + std::to_string(max_sync_count));
-    return std::nullopt;
-  }
-
-  std::optional<io::Duration> duration(std::string_view key) const {
-    const auto value = optional_text(key).and_then(parse_duration);
-    if (!value || (*value >= io::Duration::zero() && *value <= max_sync_duration)) return value;
-    error(key, "must be from 0 to " + format_duration(max_sync_duration));
-    return std::nullopt;
-  }
-
-  // As in zot, zero selects the default.
-  io::Duration timeout(std::string_view key, io::Duration fallback) const {
-    const io::Duration value = duration(key).value_or(fallback);
-    return value == io::Duration::zero() ? fallback : value;
-  }
-
- private:
-  std::string path_of(std::string_view key) const { return path_ + "." + std::string(key); }
-
-  const Value* value_;
-  std::string path_;
-  Problems& problems_;
-};
-
-upstream::OAuth2Settings read_oauth2(const SyncObject& in) {
+upstream::OAuth2Settings read_oauth2(const Section& in) {
   return {.token_url = in.text("tokenURL"),
           .assertion_file = in.text("assertionFile"),
           .signing_file = in.text("signingFile"),
@@ -95,7 +28,7 @@ upstream::OAuth2Settings read_oauth2(const SyncObject& in) {
           .requested_token_type = in.text("requestedTokenType")};
 }
 
-void read_credential_helper(const SyncObject& in, upstream::Settings& out) {
+void read_credential_helper(const Section& in, upstream::Settings& out) {
   const std::string name = in.text("credentialHelper");
   if (name == "ecr") {
     out.credential_helper = upstream::CredentialHelper::ecr;
@@ -112,7 +45,7 @@ void read_credential_helper(const SyncObject& in, upstream::Settings& out) {
   }
 }
 
-double read_request_rate(const SyncObject& in) {
+double read_request_rate(const Section& in) {
   const auto text = in.optional_text("reqPerSec");
   if (!text) return 0;
   char* end = nullptr;
@@ -122,7 +55,7 @@ double read_request_rate(const SyncObject& in) {
   return 0;
 }
 
-upstream::Settings read_connection(const SyncObject& in) {
+upstream::Settings read_connection(const Section& in) {
   upstream::Settings out;
   out.section = in.path();
   out.urls = in.texts("urls");
@@ -143,8 +76,8 @@ upstream::Settings read_connection(const SyncObject& in) {
   return out;
 }
 
-mirror::ContentSettings read_content(const SyncObject& in) {
-  const SyncObject tags = in.object("tags");
+mirror::ContentSettings read_content(const Section& in) {
+  const Section tags = in.object("tags");
   mirror::ContentSettings out{.prefix = in.text("prefix"),
                               .tag_regex = tags.optional_text("regex"),
                               .tag_exclude_regex = tags.optional_text("excludeRegex"),
@@ -155,7 +88,7 @@ mirror::ContentSettings read_content(const SyncObject& in) {
   return out;
 }
 
-mirror::UpstreamSettings read_behavior(const SyncObject& in) {
+mirror::UpstreamSettings read_behavior(const Section& in) {
   mirror::UpstreamSettings out;
   out.on_demand = in.flag("onDemand").value_or(false);
   out.on_demand_in_background = in.flag("onDemandInBackground").value_or(false);
@@ -163,7 +96,7 @@ mirror::UpstreamSettings read_behavior(const SyncObject& in) {
   out.manifest_check_interval = in.duration("manifestCheckInterval").value_or(io::Duration::zero());
   out.only_signed = in.flag("onlySigned").value_or(false);
   out.legacy_cosign_tags = in.flag("syncLegacyCosignTags").value_or(out.legacy_cosign_tags);
-  for (const SyncObject& entry : in.objects("content")) out.content.push_back(read_content(entry));
+  for (const Section& entry : in.objects("content")) out.content.push_back(read_content(entry));
   out.platforms = in.texts("platforms");
   out.namespaces = in.texts("namespaces");
   for (std::string& name : out.namespaces) {
@@ -180,7 +113,7 @@ mirror::UpstreamSettings read_behavior(const SyncObject& in) {
   return out;
 }
 
-void check_modes(const SyncObject& in, const mirror::UpstreamSettings& settings) {
+void check_modes(const Section& in, const mirror::UpstreamSettings& settings) {
   const bool polls = settings.poll_interval > io::Duration::zero();
   const bool periodic = polls && !settings.content.empty();
   const bool trusts_local = settings.manifest_check_interval > io::Duration::zero();
@@ -200,7 +133,7 @@ void check_modes(const SyncObject& in, const mirror::UpstreamSettings& settings)
   }
 }
 
-SyncRegistry read_registry(const SyncObject& in, Problems& problems) {
+SyncRegistry read_registry(const Section& in, Problems& problems) {
   SyncRegistry out{.connection = read_connection(in), .behavior = read_behavior(in)};
   out.behavior.sync_timeout = out.connection.sync_timeout;
   check_modes(in, out.behavior);
@@ -232,14 +165,14 @@ std::string shared_content_settings(const mirror::ContentSettings& content) {
 Sync read_sync(const Reader& in, Problems& problems) {
   Sync out;
   if (!in.has("extensions.sync") || !in.flag("extensions.sync.enable")) return out;
-  const SyncObject section(in.find("extensions.sync"), "extensions.sync", problems);
+  const Section section(in.find("extensions.sync"), "extensions.sync", problems);
   const auto entries = section.objects("registries");
   if (entries.empty()) section.warn("registries", "is empty, so nothing is mirrored");
   if (entries.size() > max_sync_registries) {
     section.error("registries", "must have at most " + std::to_string(max_sync_registries) + " entries");
     return out;
   }
-  for (const SyncObject& entry : entries) {
+  for (const Section& entry : entries) {
     out.registries.push_back(read_registry(entry, problems));
     out.registries.back().connection.credentials_file = section.text("credentialsFile");
   }

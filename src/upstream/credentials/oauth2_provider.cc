@@ -12,10 +12,9 @@
 #include "cloud/json_fields.h"
 #include "cloud/oauth.h"
 #include "cloud/timestamp.h"
-#include "crypto/base64.h"
 #include "io/http_retry.h"
 #include "io/wait.h"
-#include "upstream/credentials/jws.h"
+#include "jose/sign.h"
 #include "upstream/credentials/providers.h"
 
 namespace hansa::upstream::credentials {
@@ -37,9 +36,6 @@ Result<std::string> mint_assertion(const object_store::DriverPorts& ports, const
   if (key_file.empty()) return make_error(ErrorCode::invalid, "expected a JSON object with the key privateKeyFile");
   HANSA_TRY(const std::string pem, cloud::read_credential_file_now(ports.disk, key_file));
 
-  const std::string algorithm = cloud::json_text(file, "algorithm");
-  nlohmann::json header = {{"alg", algorithm}, {"typ", "JWT"}};
-  if (const std::string key_id = cloud::json_text(file, "keyId"); !key_id.empty()) header["kid"] = key_id;
   const std::int64_t now = cloud::unix_seconds(ports.clock.wall());
   const nlohmann::json claims = {{"iss", or_default(cloud::json_text(file, "issuer"), settings.client_id)},
                                  {"sub", or_default(cloud::json_text(file, "subject"), settings.client_id)},
@@ -47,10 +43,7 @@ Result<std::string> mint_assertion(const object_store::DriverPorts& ports, const
                                  {"iat", now},
                                  {"exp", now + assertion_seconds},
                                  {"jti", ports.random.hex(assertion_id_bytes)}};
-  const std::string content =
-      crypto::base64url_encode(cloud::format_json(header)) + "." + crypto::base64url_encode(cloud::format_json(claims));
-  HANSA_TRY(const std::string signature, sign_jws(algorithm, pem, content));
-  return content + "." + crypto::base64url_encode(signature);
+  return jose::sign_token(cloud::json_text(file, "algorithm"), pem, cloud::json_text(file, "keyId"), cloud::format_json(claims));
 }
 
 cloud::Query grant_form(const OAuth2Settings& settings, const std::string& assertion, const std::string& secret) {

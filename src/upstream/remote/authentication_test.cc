@@ -9,7 +9,7 @@
 
 #include "http/testing/certificates.h"
 #include "io/scope.h"
-#include "upstream/credentials/jws.h"
+#include "jose/sign.h"
 #include "upstream/remote/challenge.h"
 #include "upstream/remote/testing/fixture.h"
 
@@ -307,12 +307,12 @@ TEST(UpstreamSignature, SignsWithEveryAlgorithmAndRefusesAKeyOfAnotherKind) {
   const auto check = [](EVP_PKEY* generated, const Lines& algorithms, std::size_t size) {
     const http::test::Key key(generated);
     for (const std::string& algorithm : algorithms) {
-      const std::string signature = credentials::sign_jws(algorithm, pem_of(key), image).value();
+      const std::string signature = jose::sign_jws(algorithm, pem_of(key), image).value();
       EXPECT_EQ(signature.size(), size) << algorithm;
       EXPECT_TRUE(verifies(algorithm, key, signature)) << algorithm;
     }
-    EXPECT_EQ(credentials::sign_jws("ES384", pem_of(key), image).has_value(), algorithms.front() == "ES384");
-    EXPECT_FALSE(credentials::sign_jws("none", pem_of(key), image));
+    EXPECT_EQ(jose::sign_jws("ES384", pem_of(key), image).has_value(), algorithms.front() == "ES384");
+    EXPECT_FALSE(jose::sign_jws("none", pem_of(key), image));
   };
   check(EVP_RSA_gen(2048), {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"}, 256);
   check(EVP_EC_gen("P-256"), {"ES256"}, 64);

@@ -8,7 +8,7 @@
 #include "http/curl/testing/raw_server.h"
 #include "http/testing/certificates.h"
 #include "meta/etcd/testing/etcd_server.h"
-#include "upstream/credentials/jws.h"
+#include "jose/sign.h"
 #include "upstream/remote/documents.h"
 #include "upstream/remote/failover.h"
 #include "upstream/remote/testing/fixture.h"
@@ -400,7 +400,7 @@ class UpstreamDistribution : public UpstreamTest {
                                R"(","actions":["pull",")" + scope.substr(last + 1) + "\"]}]}";
     const std::string content = crypto::base64url_encode(R"({"typ":"JWT","alg":"ES256","x5c":[")" + der + "\"]}") +
                                 "." + crypto::base64url_encode(claims);
-    const std::string signature = credentials::sign_jws("ES256", read_file("issuer.key"), content).value();
+    const std::string signature = jose::sign_jws("ES256", read_file("issuer.key"), content).value();
     return content + "." + crypto::base64url_encode(signature);
   }
   Response call(const std::string& method, const std::string& url, const std::string& body = "",

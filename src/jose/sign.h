@@ -6,10 +6,15 @@
 
 #include "base/result.h"
 
-namespace hansa::upstream::credentials {
+namespace hansa::jose {
 
 // Returns the raw signature of `content`. `algorithm` is RS, PS or ES followed by 256, 384 or 512, or EdDSA. Takes a
 // few milliseconds. Fails with ErrorCode::invalid unless `pem` is an unencrypted private key for that algorithm.
 Result<std::string> sign_jws(std::string_view algorithm, std::string_view pem, std::string_view content);
 
-}  // namespace hansa::upstream::credentials
+// Returns a token in the compact serialization. `claims` is a JSON object, and `key_id` may be empty. Fails like
+// sign_jws().
+Result<std::string> sign_token(std::string_view algorithm, std::string_view pem, std::string_view key_id,
+                               std::string_view claims);
+
+}  // namespace hansa::jose

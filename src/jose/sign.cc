@@ -1,4 +1,4 @@
-#include "upstream/credentials/jws.h"
+#include "jose/sign.h"
 
 #include <openssl/bn.h>
 #include <openssl/ec.h>
@@ -14,7 +14,10 @@
 #include <optional>
 #include <utility>
 
-namespace hansa::upstream::credentials {
+#include "cloud/json_fields.h"
+#include "crypto/base64.h"
+
+namespace hansa::jose {
 namespace {
 
 struct JwsAlgorithm {
@@ -94,7 +97,16 @@ Result<std::string> sign_jws(std::string_view algorithm, std::string_view pem, s
   auto signature = sign_with_key(*found, pem, content);
   ERR_clear_error();  // The queue belongs to this thread, and would confuse its next user.
   if (signature) return std::move(*signature);
-  return make_error(ErrorCode::invalid, "privateKeyFile has no unencrypted PEM key for " + std::string(algorithm));
+  return make_error(ErrorCode::invalid, "there is no unencrypted PEM key for " + std::string(algorithm));
 }
 
-}  // namespace hansa::upstream::credentials
+Result<std::string> sign_token(std::string_view algorithm, std::string_view pem, std::string_view key_id,
+                               std::string_view claims) {
+  nlohmann::json header = {{"alg", algorithm}, {"typ", "JWT"}};
+  if (!key_id.empty()) header["kid"] = key_id;
+  const std::string content = crypto::base64url_encode(cloud::format_json(header)) + "." + crypto::base64url_encode(claims);
+  HANSA_TRY(const std::string signature, sign_jws(algorithm, pem, content));
+  return content + "." + crypto::base64url_encode(signature);
+}
+
+}  // namespace hansa::jose
