@@ -23,8 +23,7 @@ std::optional<std::string_view> after_scheme(std::string_view field, std::string
   return field;
 }
 
-Result<UserPassword> parse_basic(std::string_view field) {
-  if (field.size() > max_authorization) return unauthenticated_error("the Authorization field is too long");
+Result<UserPassword> decode_basic(std::string_view field) {
   const auto sent = after_scheme(field, "basic");
   if (!sent) return unauthenticated_error("only the Basic authentication scheme is supported");
   std::string padded(*sent);
@@ -34,7 +33,12 @@ Result<UserPassword> parse_basic(std::string_view field) {
   const std::size_t colon = plain->find(':');
   if (colon == std::string::npos)
     return unauthenticated_error("the Authorization field does not contain \"user:password\"");
-  UserPassword result{plain->substr(0, colon), plain->substr(colon + 1)};
+  return UserPassword{plain->substr(0, colon), plain->substr(colon + 1)};
+}
+
+Result<UserPassword> parse_basic(std::string_view field) {
+  if (field.size() > max_authorization) return unauthenticated_error("the Authorization field is too long");
+  HANSA_TRY(UserPassword result, decode_basic(field));
   if (result.user.size() > max_user || result.password.size() > max_password) {
     return unauthenticated_error("the user name or password is too long");
   }

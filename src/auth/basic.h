@@ -27,6 +27,8 @@ std::optional<std::string_view> after_scheme(std::string_view field, std::string
 // scheme, invalid base64, a missing ':', a user name that is not UTF-8, or an exceeded limit. Error messages never
 // include the credentials.
 Result<UserPassword> parse_basic(std::string_view field);
+// Like parse_basic(), but without the limits and the check of the name. For a password that may be a long token.
+Result<UserPassword> decode_basic(std::string_view field);
 
 // Formats `text` as a quoted-string for WWW-Authenticate.
 std::string quoted(std::string_view text);

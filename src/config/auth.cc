@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "config/bearer.h"
 #include "config/certificates.h"
 #include "config/config.h"
 #include "config/reader.h"
@@ -33,11 +34,13 @@ bool Auth::has_passwords() const {
 }
 
 bool Auth::has_methods() const {
+  if (bearer.accepts_tokens()) return true;
   return has_passwords();
 }
 
 std::vector<std::string> Auth::watched_files() const {
   std::vector<std::string> files = {htpasswd};
+  files.push_back(bearer.key_file);
   return files;
 }
 
@@ -46,6 +49,7 @@ void Auth::adopt_reloadable(const Auth& fresh) {
   fail_delay = fresh.fail_delay;
   mtls = fresh.mtls;
   secure_session = fresh.secure_session;
+  bearer = fresh.bearer;
 }
 
 Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
@@ -55,6 +59,7 @@ Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
   out.secure_session = in.flag("http.auth.secureSession");
   out.fail_delay = read_fail_delay(in, problems);
   out.mtls = read_certificate_settings(in, http.client_certificates(), problems);
+  out.bearer = read_bearer(in, out.has_passwords(), problems);  // Last, because it depends on the other methods.
   return out;
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "auth/certificate_settings.h"
+#include "bearer/settings.h"
 #include "io/time.h"
 
 namespace hansa::config {
@@ -19,6 +20,7 @@ struct Auth {
   auth::CertificateSettings mtls;
   bool api_keys = false;
   bool secure_session = false;  // Cookies are restricted to HTTPS even if the request does not appear to use it.
+  bearer::Settings bearer;
 
   // Returns true if clients can log in with a user name and a password or an API key.
   bool has_passwords() const;

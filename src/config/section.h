@@ -17,8 +17,9 @@
 
 namespace hansa::config {
 
-inline constexpr std::int64_t max_section_count = 100'000;                           // For retries and concurrent requests.
-inline constexpr io::Duration max_section_duration = std::chrono::hours(24 * 3650);  // Keeps deadlines from overflowing.
+inline constexpr std::int64_t max_section_count = 100'000;  // For retries and concurrent requests.
+inline constexpr io::Duration max_section_duration =
+    std::chrono::hours(24 * 3650);  // Keeps deadlines from overflowing.
 
 // The getters return nullopt or an empty value for an absent key, and report invalid values.
 class Section {

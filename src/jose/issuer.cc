@@ -42,6 +42,12 @@ Result<void> verify_with(const Provider& provider, const Token& token) {
 
 }  // namespace
 
+bool IssuerOptions::is_named_by(const Claims& claims) const {
+  // Google documents both spellings for its tokens.
+  return !check_token_issuer || claims.issuer == issuer ||
+         (issuer == "https://accounts.google.com" && claims.issuer == "accounts.google.com");
+}
+
 Issuer::Issuer(io::HttpClient& http, io::Clock& clock, Logger& log, IssuerOptions options)
     : http_(http),
       clock_(clock),
@@ -52,17 +58,12 @@ io::Task<Result<std::shared_ptr<const Provider>>> Issuer::provider() {
   return cache_.get();
 }
 
-bool Issuer::is_named_by(const Claims& claims) const {
-  // Google documents both spellings for its tokens.
-  return !options_.check_token_issuer || claims.issuer == options_.issuer ||
-         (options_.issuer == "https://accounts.google.com" && claims.issuer == "accounts.google.com");
-}
-
 io::Task<Result<std::shared_ptr<const Provider>>> Issuer::verify(const Token& token,
                                                                  const std::vector<std::string>& audiences) {
   HANSA_ASSERT(!audiences.empty(), "a provider signs tokens for many audiences, so one must be expected");
   // The claims come first, so that a token which is useless anyway causes no fetch.
-  if (!is_named_by(token.claims)) co_return make_error(ErrorCode::unauthenticated, "the token has another issuer");
+  if (!options_.is_named_by(token.claims))
+    co_return make_error(ErrorCode::unauthenticated, "the token has another issuer");
   HANSA_CO_CHECK(check_claims(token.claims, {.audiences = audiences}, clock_.wall()));
   co_return co_await cache_.get_passing([&token](const Provider& provider) { return verify_with(provider, token); });
 }

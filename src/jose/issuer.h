@@ -30,6 +30,10 @@ struct IssuerOptions {
   std::string discovery_url = {};  // Empty for the issuer followed by "/.well-known/openid-configuration".
   io::HttpTls tls = {};
   bool check_token_issuer = true;  // False accepts any "iss" in a token that the provider's keys have signed.
+
+  // Returns true if a token with these claims says that it comes from this provider.
+  bool is_named_by(const Claims& claims) const;
+  bool operator==(const IssuerOptions&) const = default;
 };
 
 // What a provider publishes.
@@ -62,8 +66,7 @@ class Issuer {
   // Returns what provider() would return if that needs no fetch, and null otherwise.
   std::shared_ptr<const Provider> fresh_provider() { return cache_.fresh(); }
 
-  // Returns true if a token with these claims says that it comes from this provider.
-  bool is_named_by(const Claims& claims) const;
+  const IssuerOptions& options() const { return options_; }
 
   // Checks the issuer, the audience, the times and the signature. A token must have an expiry, and `audiences` must not
   // be empty. Returns the documents with which the token was verified. Fails like provider(), or with

@@ -123,6 +123,12 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
   set_gauge("hansa_missing_blobs", now.replication.missing,
             "Referenced blobs that this node does not have; on a single node, as of the last scrub");
   for (const auto& [name, upstream] : now.upstreams) export_upstream(name, upstream);
+  for (const auto& [outcome, count] : now.bearer_tokens) {
+    registry_
+        .counter("hansa_bearer_tokens_total", "Requests with the token of a token server or a workload, by outcome",
+                 {{"outcome", outcome}})
+        .advance_to(static_cast<double>(count));
+  }
   if (now.metadata) export_metadata(*now.metadata);
   if (now.metadata && !now.bucket) export_replication(now);
   if (now.bucket) export_bucket(*now.bucket);

@@ -143,7 +143,8 @@ struct NodeNumbers {
   std::map<std::string, std::int64_t> certificate_expiries = {};  // Seconds since 1970, by the certificate's use.
   std::optional<BucketNumbers> bucket = std::nullopt;
   std::optional<LogNumbers> log = std::nullopt;
-  std::map<std::string, UpstreamNumbers> upstreams = {};  // By name.
+  std::map<std::string, UpstreamNumbers> upstreams = {};    // By name.
+  std::map<std::string, std::uint64_t> bearer_tokens = {};  // Cumulative. Requests with a JWT, by outcome.
 };
 
 class ServerMetrics {

@@ -1,4 +1,4 @@
-"""Runs unmodified clients against a real server, over HTTP and TLS, with and without a password.
+"""Runs unmodified clients against a real server, over HTTP and TLS, with and without a password or token.
 
 Each client is a test method and each way to connect is a class. Select a client with, for example, `-k skopeo`.
 """
@@ -12,6 +12,7 @@ import unittest
 import pytest
 
 import hansa_testing as ht
+import tokens
 
 pytestmark = pytest.mark.release_only
 
@@ -41,6 +42,7 @@ def make_temp_directory():
 class Clients:
     tls = False
     password = False
+    secret = PASSWORD  # What the clients log in with.
 
     @classmethod
     def setUpClass(cls):
@@ -53,10 +55,15 @@ class Clients:
             config = {'http': {'accessControl': {'repositories': {'**': {'policies': [every]}}}}}
         cls.server = ht.Server(cls.directory / 'server', tls=cls.certificates, config=config,
                                users={USER: PASSWORD} if cls.password else None)
+        cls.add_login()
         cls.addClassCleanup(cls.server.stop)
         cls.server.start()
         cls.layout = cls.directory / 'layout'
         cls.digest = ht.make_layout(cls.layout, 'v1')
+
+    @classmethod
+    def add_login(cls):
+        """Lets a subclass change the configuration before the server starts."""
 
     def setUp(self):
         self.home = pathlib.Path(tempfile.mkdtemp(prefix='home-', dir=self.directory))
@@ -81,7 +88,7 @@ class Clients:
 
     def login(self, command, *arguments):
         if self.password:
-            self.run_tool(*command, *arguments, '-u', USER, '--password-stdin', self.server.name, stdin=PASSWORD)
+            self.run_tool(*command, *arguments, '-u', USER, '--password-stdin', self.server.name, stdin=self.secret)
 
     # ---- containers/image: skopeo, podman, buildah --------------------------------------------------------------
 
@@ -158,7 +165,7 @@ class Clients:
     def test_crane(self):
         crane = tool('crane')
         if self.password:
-            self.run_tool(crane, 'auth', 'login', self.server.name, '-u', USER, '--password-stdin', stdin=PASSWORD)
+            self.run_tool(crane, 'auth', 'login', self.server.name, '-u', USER, '--password-stdin', stdin=self.secret)
         insecure = [] if self.tls else ['--insecure']
         self.run_tool(crane, 'push', *insecure, self.layout, f'{self.repository}:v1')
         # crane pushes a layout of several images as an index; ours has one.
@@ -180,7 +187,7 @@ class Clients:
         # By default, oras uses plain HTTP for localhost.
         plain = ['--plain-http=' + ('false' if self.tls else 'true')]
         if self.password:
-            self.run_tool(oras, 'login', *plain, '-u', USER, '--password-stdin', self.server.name, stdin=PASSWORD)
+            self.run_tool(oras, 'login', *plain, '-u', USER, '--password-stdin', self.server.name, stdin=self.secret)
         (self.home / 'artifact.txt').write_text('an artifact')
         (self.home / 'sbom.json').write_text('{"sbom": true}')
         self.run_tool(oras, 'push', *plain, f'{self.repository}:v1', '--artifact-type', 'application/vnd.test.thing',
@@ -205,7 +212,7 @@ class Clients:
         mode = 'enabled' if self.tls else 'disabled'
         self.run_tool(regctl, 'registry', 'set', self.server.name, f'--tls={mode}', '--skip-check')
         if self.password:
-            self.run_tool(regctl, 'registry', 'login', self.server.name, '-u', USER, '--pass-stdin', stdin=PASSWORD)
+            self.run_tool(regctl, 'registry', 'login', self.server.name, '-u', USER, '--pass-stdin', stdin=self.secret)
         # Use small chunks so that the upload takes many PATCH requests.
         self.run_tool(regctl, 'registry', 'set', self.server.name, '--blob-chunk', '10000', '--blob-max', '10000',
                       '--skip-check')
@@ -227,7 +234,7 @@ class Clients:
         plain = [] if self.tls else ['--plain-http']
         if self.password:
             self.run_tool(helm, 'registry', 'login', *plain, self.server.name, '-u', USER, '--password-stdin',
-                          stdin=PASSWORD)
+                          stdin=self.secret)
         self.run_tool(helm, 'create', 'demo', cwd=self.home)
         self.run_tool(helm, 'package', 'demo', '--version', '1.2.3+build', cwd=self.home)
         target = f'oci://{self.server.name}/clients'
@@ -253,3 +260,27 @@ class OverTls(Clients, unittest.TestCase):
 class OverTlsWithPassword(Clients, unittest.TestCase):
     tls = True
     password = True
+
+
+class WithTokenServer(Clients, unittest.TestCase):
+    tls = True
+    password = True
+    secret = 'known only to the token server'
+
+    @classmethod
+    def add_login(cls):
+        service = tokens.TokenServer(cls.directory, {USER: cls.secret}, tls=cls.certificates)
+        cls.addClassCleanup(service.stop)
+        cls.server.config['http']['auth']['bearer'] = service.config()
+
+
+class AsWorkload(Clients, unittest.TestCase):
+    password = True
+
+    @classmethod
+    def add_login(cls):
+        issuer = tokens.WorkloadIssuer()
+        cls.addClassCleanup(issuer.stop)
+        cls.secret = issuer.token(USER)
+        cls.server.config['http']['auth']['bearer'] = {
+            'realm': f'http://{cls.server.name}/zot/auth/token', 'service': 'hansa', 'oidc': [issuer.config()]}

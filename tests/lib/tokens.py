@@ -40,7 +40,7 @@ class SigningKey:
             self.private = rsa.generate_private_key(65537, 2048)
 
     def sign(self, claims, algorithm=None, **header):
-        """Returns a token. Claims and header fields whose value is None are left out."""
+        """Returns a token. Claims and header fields whose value is None are omitted."""
         claims, header = ({name: value for name, value in part.items() if value is not None}
                           for part in (claims, {'kid': self.id} | header))
         return jwt.encode(claims, self.private, algorithm or self.algorithm, header)
@@ -124,12 +124,12 @@ class TokenServer(JsonServer):
     scopes, and `user` is '' for an anonymous client. By default users get everything and anonymous clients a 401.
     """
 
-    def __init__(self, directory, users, permits=None, algorithm='RS256'):
+    def __init__(self, directory, users, permits=None, algorithm='RS256', tls=None):
         self.users, self.permits, self.key = users, permits, SigningKey(algorithm)
         directory.mkdir(parents=True, exist_ok=True)
         self.certificate = directory / 'token.crt'
         self.certificate.write_text(self.key.certificate())
-        super().__init__()
+        super().__init__(tls)
         self.realm = f'{self.url}/token'
 
     def config(self):

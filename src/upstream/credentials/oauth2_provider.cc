@@ -43,7 +43,8 @@ Result<std::string> mint_assertion(const object_store::DriverPorts& ports, const
                                  {"iat", now},
                                  {"exp", now + assertion_seconds},
                                  {"jti", ports.random.hex(assertion_id_bytes)}};
-  return jose::sign_token(cloud::json_text(file, "algorithm"), pem, cloud::json_text(file, "keyId"), cloud::format_json(claims));
+  return jose::sign_token(cloud::json_text(file, "algorithm"), pem, cloud::json_text(file, "keyId"),
+                          cloud::format_json(claims));
 }
 
 cloud::Query grant_form(const OAuth2Settings& settings, const std::string& assertion, const std::string& secret) {

@@ -7,8 +7,8 @@
 
 #include "http/curl/testing/raw_server.h"
 #include "http/testing/certificates.h"
-#include "meta/etcd/testing/etcd_server.h"
 #include "jose/sign.h"
+#include "meta/etcd/testing/etcd_server.h"
 #include "upstream/remote/documents.h"
 #include "upstream/remote/failover.h"
 #include "upstream/remote/testing/fixture.h"

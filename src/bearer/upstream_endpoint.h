@@ -1,0 +1,40 @@
+// Passes token requests on to another token server (http.auth.bearer.upstreamTokenEndpoint). Thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "bearer/exchange.h"
+#include "bearer/settings.h"
+#include "cloud/exchange.h"
+#include "io/http_client.h"
+#include "io/semaphore.h"
+
+namespace hansa::bearer {
+
+inline constexpr io::Duration forward_timeout = std::chrono::milliseconds(4500);  // Includes the wait for a slot.
+inline constexpr std::size_t max_forwarded_requests = 256;                        // At the same time.
+inline constexpr std::size_t max_forwarded_response_bytes = 256 * KiB;
+
+class UpstreamEndpoint {
+ public:
+  // `http` must outlive this object.
+  UpstreamEndpoint(io::HttpClient& http, UpstreamSettings settings) : http_(http), settings_(std::move(settings)) {}
+
+  // Sends the Authorization field and the parameters, with the upstream's own name as "service", and `headers`. Returns
+  // the response, whatever its status. A redirect is not followed, and its Location is made absolute. `request` must
+  // outlive the task.
+  io::Task<Result<cloud::Response>> forward(const ExchangeRequest& request, io::HttpHeaders headers);
+
+ private:
+  io::Task<Result<cloud::Response>> send(const ExchangeRequest& request, io::HttpHeaders headers);
+
+  io::HttpClient& http_;
+  const UpstreamSettings settings_;
+  io::Semaphore slots_{"forwarded token requests", max_forwarded_requests};
+};
+
+}  // namespace hansa::bearer

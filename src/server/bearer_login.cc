@@ -1,0 +1,122 @@
+#include "server/bearer_login.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "bearer/token_server_issuer.h"
+#include "bearer/workload_issuer.h"
+#include "cloud/exchange.h"
+#include "http/curl/client.h"
+#include "server/system_ports.h"
+
+namespace hansa::server {
+namespace {
+
+Error bearer_setting_error(const std::string& key, const Error& cause) {
+  return make_error(ErrorCode::invalid, Subject::config, "http.auth.bearer." + key + ": " + cause.message);
+}
+
+}  // namespace
+
+Result<void> BearerLogin::configure(const config::Config& config, auth::AuthSettings& settings) {
+  const bearer::Settings& wanted = config.http.auth.bearer;
+  HANSA_TRY(auto issuers, make_issuers(wanted));
+  if (!issuers.empty()) {
+    settings.token_methods.push_back(std::make_shared<bearer::TokenMethod>(ports_.clock, counts_, std::move(issuers)));
+  }
+  // As in zot, a password file alone keeps the Basic challenge.
+  if (!wanted.realm.empty() && (wanted.accepts_tokens() || config.http.auth.api_keys)) {
+    settings.token_service = auth::TokenService{.realm = wanted.realm, .service = wanted.service};
+  }
+  auto endpoint = make_endpoint(config.http.auth, settings);
+  const MutexLock lock(mutex_);
+  endpoint_ = std::move(endpoint);
+  return {};
+}
+
+// The order is zot's: workloads first, and then the token server.
+Result<std::vector<std::shared_ptr<bearer::TokenIssuer>>> BearerLogin::make_issuers(const bearer::Settings& wanted) {
+  std::vector<std::shared_ptr<bearer::TokenIssuer>> issuers;
+  for (const bearer::WorkloadSettings& workload : wanted.workloads) {
+    if (!workload.ca_file.empty()) {
+      const auto text = cloud::read_credential_file_now(*disk_, workload.ca_file);
+      if (!text) return bearer_setting_error("oidc.certificateAuthorityFile", text.error());
+    }
+    HANSA_TRY(bearer::ClaimMapper mapper, bearer::ClaimMapper::compile(workload.mapping));
+    issuers.push_back(std::make_shared<bearer::WorkloadIssuer>(provider_for(bearer::issuer_options(workload)),
+                                                               workload.audiences, std::move(mapper)));
+  }
+  if (wanted.has_token_server()) {
+    auto keys = wanted.secret ? keys_in_secret(*wanted.secret) : keys_in_file(wanted.key_file);
+    if (!keys) return bearer_setting_error(wanted.secret ? "awsSecretsManager" : "cert", keys.error());
+    issuers.push_back(std::make_shared<bearer::TokenServerIssuer>(ports_.clock, wanted, std::move(*keys)));
+  }
+  return issuers;
+}
+
+std::shared_ptr<jose::Issuer> BearerLogin::provider_for(const jose::IssuerOptions& options) {
+  std::erase_if(providers_, [](const auto& provider) { return provider.expired(); });
+  for (const auto& known : providers_) {
+    if (auto provider = known.lock(); provider != nullptr && provider->options() == options) return provider;
+  }
+  auto provider = std::make_shared<jose::Issuer>(http_client(), ports_.clock, ports_.log, options);
+  providers_.push_back(provider);
+  return provider;
+}
+
+Result<std::shared_ptr<bearer::ServerKeys>> BearerLogin::keys_in_file(const std::string& path) {
+  HANSA_TRY(const std::string text, cloud::read_credential_file_now(*disk_, path));
+  return bearer::fixed_keys(text);
+}
+
+Result<std::shared_ptr<bearer::ServerKeys>> BearerLogin::keys_in_secret(const bearer::SecretSettings& secret) {
+  if (auto known = secret_keys_.lock(); known != nullptr && secret == secret_) return known;
+  const auto ports = system_driver_ports(http_client(), *disk_, ports_.clock, ports_.random, ports_.log);
+  HANSA_TRY(auto keys, bearer::secret_keys(ports, secret));
+  secret_ = secret;
+  secret_keys_ = keys;
+  return keys;
+}
+
+std::shared_ptr<const api::TokenEndpoint> BearerLogin::make_endpoint(const config::Auth& config,
+                                                                     const auth::AuthSettings& settings) {
+  const bearer::Settings& wanted = config.bearer;
+  if (wanted.workloads.empty() && !wanted.upstream && (wanted.realm.empty() || !settings.has_passwords())) {
+    return nullptr;
+  }
+  auto endpoint = std::make_shared<api::TokenEndpoint>();
+  endpoint->realm = wanted.realm.empty() ? settings.realm : wanted.realm;
+  bearer::ExchangeRules& rules = endpoint->rules;
+  for (const bearer::WorkloadSettings& workload : wanted.workloads) {
+    rules.workload_tokens.push_back({bearer::issuer_options(workload), workload.audiences});
+  }
+  rules.is_local_user = [&users = ports_.users](const std::string& user) {
+    return users.password_fingerprint(user).has_value();
+  };
+  rules.has_directory =
+      std::ranges::any_of(settings.verifiers, [](const auto& one) { return !one->only_own_passwords(); });
+  rules.has_upstream = wanted.upstream.has_value();
+  if (wanted.upstream) endpoint->upstream = std::make_shared<bearer::UpstreamEndpoint>(http_client(), *wanted.upstream);
+  return endpoint;
+}
+
+io::HttpClient& BearerLogin::http_client() {
+  if (!http_) http_ = http::curl::make_client(ports_.loops);
+  return *http_;
+}
+
+std::vector<api::Route> BearerLogin::routes() {
+  return api::token_endpoint_routes([this] {
+    const MutexLock lock(mutex_);
+    return endpoint_;
+  });
+}
+
+void BearerLogin::add_numbers(metrics::NodeNumbers& numbers) const {
+  numbers.bearer_tokens = {{"cached", counts_.cached.load()},
+                           {"verified", counts_.verified.load()},
+                           {"refused", counts_.refused.load()},
+                           {"unavailable", counts_.unavailable.load()}};
+}
+
+}  // namespace hansa::server
