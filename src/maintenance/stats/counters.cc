@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "io/wait.h"
 
@@ -56,14 +57,26 @@ void Counters::gather(bool all) {
         entry = shard.counts.erase(entry);
         continue;
       }
-      if (due) {
+      const LastReport report{.hour = hour, .at = now};
+      if (due || take_early_report(one, report)) {
         catalog::add_pulls(pending_, entry->first.repository, entry->first.digest.text(), entry->first.tag, one.count);
         one.count.pulls = 0;
-        one.last_report = LastReport{.hour = hour, .at = now};
+        one.last_report = report;
       }
+      one.gathered = one.count.pulls;
       ++entry;
     }
   }
+}
+
+// REQUIRES: the entry has been reported before.
+bool Counters::take_early_report(const PullEntry& entry, const LastReport& now) {
+  if (std::exchange(early_hour_, now.hour) != now.hour) early_reports_ = 0;
+  if (entry.count.pulls == 0 || early_reports_ >= ports_.early_reports) return false;
+  const bool paused = entry.count.pulls == entry.gathered;
+  if (!paused && now.at - entry.last_report->at < fold_interval) return false;
+  ++early_reports_;
+  return true;
 }
 
 // Ids ascend, so the batch in flight is folded last and is among those that folded/<node> remembers.

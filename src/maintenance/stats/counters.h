@@ -11,6 +11,11 @@
 //  - 140 MB for 100 full records,
 //  - 45 MB for 10,000 different references in one repository.
 //
+// Search shows the counts to users, who expect to see their own pulls. With Ports::early_reports, a reference is also
+// committed once its pulls have paused, or after `fold_interval` if they go on. In a cluster, each node does this at
+// most `cluster_early_reports` times an hour. That adds about 3 MB per node to a day of history, and 85 MB if each of
+// these reports concerns another full record.
+//
 // Thread safety: count_pull() may be called from any thread. Call the other methods on one executor. The objects in
 // Ports must outlive this object. At shutdown, close the scope and then call last_flush().
 #pragma once
@@ -40,6 +45,7 @@ inline constexpr io::Duration fold_interval = std::chrono::minutes(2);
 inline constexpr io::Duration idle_fold_interval = std::chrono::seconds(10);
 // The longest expected delay until a pull appears in stats/<name>. Retention subtracts it from the age of a pull.
 inline constexpr io::Duration max_report_delay = report_interval + 5 * fold_interval;
+inline constexpr std::size_t cluster_early_reports = 60;
 inline constexpr std::size_t max_flush_batches = 16;  // Per flush; the rest waits for the next one.
 inline constexpr int max_folds = 50;                  // Commits per call of fold().
 inline constexpr std::size_t max_counted = 10'000;    // References per shard; pulls of further references are dropped.
@@ -53,7 +59,8 @@ class Counters final : public catalog::PullCounter {
     io::Clock& clock;
     Logger& log;
     std::string node;
-    std::string boot;  // The nonce of this process start, which makes batch ids unique.
+    std::string boot;               // The nonce of this process start, which makes batch ids unique.
+    std::size_t early_reports = 0;  // How many references per hour may be committed before they are due.
   };
   explicit Counters(Ports ports);
 
@@ -102,6 +109,7 @@ class Counters final : public catalog::PullCounter {
   struct PullEntry {
     catalog::PullCount count;  // Pulls since the last report.
     std::optional<LastReport> last_report;
+    std::uint64_t gathered = 0;  // The pulls that the previous gather() saw and did not report.
   };
   struct alignas(64) Shard {
     Mutex mutex;
@@ -113,6 +121,7 @@ class Counters final : public catalog::PullCounter {
   };
 
   void gather(bool all);
+  bool take_early_report(const PullEntry& entry, const LastReport& now);
   void next_batch();
   io::Task<Result<void>> put_gathered(std::size_t batches);
   io::Task<void> flush_loop();
@@ -125,6 +134,8 @@ class Counters final : public catalog::PullCounter {
   catalog::PullsByRepository pending_;  // Gathered counts that are not in a batch yet.
   std::optional<Batch> in_flight_;      // The batch that is not yet known to be committed.
   std::uint64_t last_batch_ = 0;
+  std::int64_t early_hour_ = 0;
+  std::size_t early_reports_ = 0;  // In that hour.
 };
 
 }  // namespace hansa::maintenance

@@ -63,7 +63,7 @@ class ReplicatedStore final : public meta::MetadataStore {
 
 // One process of a node.
 struct NodeProcess {
-  NodeProcess(sim::World& in, sim::SimMetaStore& shared, const std::string& node, int number)
+  NodeProcess(sim::World& in, sim::SimMetaStore& shared, const std::string& node, int number, std::size_t early_reports)
       : world(in),
         executor(in, node),
         clock(in, node),
@@ -82,7 +82,8 @@ struct NodeProcess {
                                                           .clock = clock,
                                                           .log = log,
                                                           .node = node,
-                                                          .boot = "boot" + std::to_string(number)});
+                                                          .boot = "boot" + std::to_string(number),
+                                                          .early_reports = early_reports});
     scope = std::make_unique<io::TaskScope>(executor);
     counters->run(*scope);
   }
@@ -138,9 +139,9 @@ struct CountersFixture {
     return pulls;
   }
   std::size_t waiting() { return shared.snapshot().value()->range("pulls/", "", 10'000).value().size(); }
-  NodeProcess& start(const std::string& node) {
+  NodeProcess& start(const std::string& node, std::size_t early_reports = 0) {
     processes[node].reset();
-    processes[node] = std::make_unique<NodeProcess>(world, shared, node, ++started);
+    processes[node] = std::make_unique<NodeProcess>(world, shared, node, ++started, early_reports);
     return *processes[node];
   }
 
@@ -210,6 +211,22 @@ TEST(Counters, ConstantlyPulledReferenceIsCommittedHourly) {
   EXPECT_LE(fixture.batches.size(), 6U);
   fixture.world.run_for(max_report_delay);
   EXPECT_EQ(fixture.folded(), 721U);
+}
+
+TEST(Counters, EarlyReportsAreLimitedPerHour) {
+  CountersFixture fixture(7);
+  const NodeProcess& process = fixture.start("n1", 2);
+  const io::Duration into_hour = process.clock.wall().time_since_epoch() % report_interval;
+  fixture.world.run_for(report_interval - into_hour + std::chrono::minutes(1));
+  for (const std::uint64_t committed : {1U, 2U, 3U, 3U}) {
+    process.pull("app", "m");
+    fixture.world.run_for(3 * flush_interval);
+    EXPECT_EQ(fixture.put, committed);
+  }
+  fixture.world.run_for(report_interval);
+  process.pull("app", "m");
+  fixture.world.run_for(3 * flush_interval);
+  EXPECT_EQ(fixture.put, 5U);
 }
 
 TEST(Counters, CleanShutdownCommitsCountsThatAreNotDue) {
