@@ -26,7 +26,7 @@ foreach(module IN LISTS HANSA_MODULES)
   hansa_module_files(${module} "*_test.cc" files)
   if(files)
     hansa_module_target(${module} libraries)
-    if(module MATCHES "^(registry|maintenance|managed_etcd)$")
+    if(module MATCHES "^(registry|search|maintenance|managed_etcd)$")
       list(APPEND libraries hansa_node)  # These tests run whole nodes.
     endif()
     if(module MATCHES "^(cloud|jose|bearer|aws|object_store/.*|upstream/.*|meta/dynamodb)$")

@@ -49,6 +49,10 @@ namespace hansa::accounts {
 class Accounts;
 }
 
+namespace hansa::search {
+class Service;
+}
+
 namespace hansa::node {
 
 // Maps node ids to peer addresses. The peer network needs this mapping but is created before the node, so the node
@@ -194,6 +198,7 @@ struct Options {
   // Called if `root` was replaced by another directory, which any access by path could damage. The server exits here
   // without a clean shutdown. It runs on a pool thread, possibly several times. If null, the node only stops sweeping.
   std::function<void()> displaced = nullptr;
+  bool search = false;  // Keeps a search index in <root>/search.db.
   std::optional<ClusterOptions> cluster;
   std::optional<BucketOptions> bucket;
   std::optional<MirrorOptions> mirror;
@@ -281,6 +286,8 @@ class Node {
   virtual catalog::Catalog& catalog() = 0;
   // Returns the sessions, keys and preferences of users (accounts/accounts.h). They are valid until stop().
   virtual accounts::Accounts& accounts() = 0;
+  // Returns null without Options::search. The service (search/service.h) is valid until stop().
+  virtual search::Service* search() = 0;
   // Updates the etcd endpoints (etcd::Store::set_endpoints). Does nothing on a single node.
   virtual void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) = 0;
   // Runs "drain ID", "undrain ID", "forget ID", "may-stop [ID]" or "clear-alarm". Returns a message for the operator,

@@ -1,5 +1,6 @@
 #include "node/node_base.h"
 
+#include <limits>
 #include <string_view>
 
 #include "cluster/status/status.h"
@@ -9,6 +10,12 @@ namespace hansa::node {
 namespace {
 
 constexpr std::string_view software_version = "0.1.0";
+
+// Only the stores of a cluster keep a history that frequent reports could fill.
+std::size_t early_pull_reports(const Options& options) {
+  if (!options.search) return 0;
+  return options.cluster ? maintenance::cluster_early_reports : std::numeric_limits<std::size_t>::max();
+}
 
 }  // namespace
 
@@ -61,8 +68,14 @@ io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
 
 void NodeBase::open_registry(const std::string& id, const std::string& boot,
                              std::optional<registry::ClusterDependencies> cluster) {
-  counters_ = std::make_unique<maintenance::Counters>(maintenance::Counters::Ports{
-      .store = metadata(), .catalog = *catalog_, .clock = ports_.clock, .log = ports_.log, .node = id, .boot = boot});
+  counters_ = std::make_unique<maintenance::Counters>(
+      maintenance::Counters::Ports{.store = metadata(),
+                                   .catalog = *catalog_,
+                                   .clock = ports_.clock,
+                                   .log = ports_.log,
+                                   .node = id,
+                                   .boot = boot,
+                                   .early_reports = early_pull_reports(options_)});
   registry::RegistryOptions options;
   options.pulls = counters_.get();
   options.recent_pulls = &recent_pulls_;
@@ -125,7 +138,23 @@ void NodeBase::start_periodic_sync() {
   if (!periodic_scope_) periodic_->start(periodic_scope_.emplace(ports_.executor));
 }
 
+void NodeBase::start_search() {
+  if (!options_.search) return;
+  search::Options options{
+      .path = options_.root + "/search.db", .secret = secret(), .own_threads = options_.own_metadata_thread};
+  if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
+  search_ = search::make_service({.store = metadata(),
+                                  .catalog = *catalog_,
+                                  .plane = *plane_,
+                                  .disk = ports_.disk,
+                                  .clock = ports_.clock,
+                                  .log = ports_.log},
+                                 std::move(options));
+  search_->start(search_scope_.emplace(ports_.executor));
+}
+
 io::Task<void> NodeBase::end_work() {
+  if (search_scope_) co_await search_scope_->close();
   if (periodic_scope_) co_await periodic_scope_->close();
   if (mirror_) co_await mirror_scope_.close();
   co_await scope_.close();
@@ -139,9 +168,11 @@ io::Task<void> NodeBase::end_work() {
     auto put = co_await io::with_deadline(maintenance::last_flush_limit, counters_->last_flush());
     if (!put) ports_.log.info("failed to save the latest pull counts", {{"error", put.error().message}});
   }
+  if (search_) co_await search_->stop();  // Its cursor should include the last commit.
 }
 
 void NodeBase::close_registry() {
+  search_.reset();
   maintenance_.reset();
   periodic_.reset();
   mirror_.reset();

@@ -17,6 +17,7 @@
 #include "maintenance/stats/counters.h"
 #include "node/node.h"
 #include "registry/service.h"
+#include "search/service.h"
 
 namespace hansa::node {
 
@@ -24,6 +25,8 @@ class NodeBase : public Node {
  public:
   // Starts the node. stop() must be awaited even if this fails.
   virtual io::Task<Result<void>> open() = 0;
+  // Starts the search index if the options ask for one. Call it after open() has succeeded.
+  void start_search();
 
   registry::Registry& registry() override { return *registry_; }
   mirror::Mirror* mirror() override { return mirror_.get(); }
@@ -31,6 +34,7 @@ class NodeBase : public Node {
   void start_periodic_sync() override;
   catalog::Catalog& catalog() override { return *catalog_; }
   accounts::Accounts& accounts() override { return *accounts_; }
+  search::Service* search() override { return search_.get(); }
   io::Task<void> await_uploads(io::Duration limit) override { return registry_->await_uploads(limit); }
   io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
                                             std::uint64_t rate) override {
@@ -91,6 +95,7 @@ class NodeBase : public Node {
   std::unique_ptr<mirror::Mirror> mirror_;
   std::unique_ptr<mirror::periodic::Periodic> periodic_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;
+  std::unique_ptr<search::Service> search_;
   io::TaskScope scope_;
   std::atomic<bool> running_ = false;  // From the end of open() until stop().
 
@@ -100,6 +105,7 @@ class NodeBase : public Node {
   // These close before scope_, in which the blob plane works.
   io::TaskScope mirror_scope_;
   std::optional<io::TaskScope> periodic_scope_;  // Set by start_periodic_sync().
+  std::optional<io::TaskScope> search_scope_;    // Set by start_search().
 };
 
 }  // namespace hansa::node

@@ -192,7 +192,7 @@ struct Status {
   enum class State : std::uint8_t {
     building,  // The index is being built or compared with the catalog. Results may be incomplete.
     ready,
-    failing,  // The index cannot be written. Results may be out of date. `reason` has the error.
+    failing,  // The index cannot be written. Results may be out of date. The log has the error.
   };
   State state = State::building;
   std::string reason;  // Why the index is or was last built, such as "the index file is damaged". Names no repository.

@@ -25,6 +25,7 @@
 #include "server/data_directory.h"
 #include "server/node_numbers.h"
 #include "server/node_options.h"
+#include "server/search_metrics.h"
 #include "server/service_manager.h"
 #include "server/socket_activation.h"
 #include "server/start_pages.h"
@@ -229,6 +230,7 @@ Result<void> Application::start_node() {
                     .traffic = &traffic_};
   node::Options options = node_options(config_);
   options.mirror = mirroring_->node_options();
+  options.search = config_.extensions.search;
   options.open_blobs = limits_.open_blobs;
   options.max_uploads = limits_.limits.uploads;
   options.max_uploads_per_client = limits_.limits.uploads_per_client;
@@ -281,6 +283,7 @@ void Application::serve_api() {
   metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
       .version = std::string(version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
+  if (node_->search() != nullptr) add_search_metrics(metrics_->registry(), *node_->search());
   api::Services services{.registry = node_->mirror()->registry(),
                          .authenticator = logins_->authenticator(),
                          .metrics = *metrics_,

@@ -1,4 +1,4 @@
-// Implements the interfaces of database.h. Private to this module.
+// Implements the interfaces of database.h. Outside this module, only the search index uses them, for its own file.
 #pragma once
 
 #include <map>

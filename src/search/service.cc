@@ -1,0 +1,151 @@
+#include "search/service.h"
+
+#include <atomic>
+#include <functional>
+#include <utility>
+#include <vector>
+
+#include "oci/digest.h"
+#include "registry/consistent_reader.h"
+#include "search/indexer.h"
+#include "search/query_pool.h"
+#include "search/query_runner.h"
+
+namespace hansa::search {
+namespace {
+
+// What all sessions share.
+struct Shared {
+  Index index;
+  QueryPool pool;
+  ReadSetCache read_sets;
+  Logger& log;
+};
+
+class IndexSession final : public Session {
+ public:
+  // `current` says that the index reflects every acknowledged push.
+  IndexSession(Shared& shared, Caller caller, io::Clock& clock, bool current)
+      : shared_(shared), caller_(std::move(caller)), budget_(clock), current_(current) {}
+
+  io::Task<Result<Page<Repository>>> repositories(RepositoryQuery query) override {
+    return run(&QueryRunner::repositories, std::move(query));
+  }
+  io::Task<Result<Page<Image>>> images(ImageQuery query) override {
+    return run(&QueryRunner::images, std::move(query));
+  }
+  io::Task<Result<Facets>> facets(std::string text) override { return run(&QueryRunner::facets, std::move(text)); }
+  io::Task<Result<StorageUse>> storage(PageRequest page) override { return run(&QueryRunner::storage, page); }
+  io::Task<Result<Repository>> repository(std::string name, Detail detail) override {
+    return run(&QueryRunner::repository, std::move(name), detail);
+  }
+  io::Task<Result<Image>> image(std::string repository, std::string reference, Detail detail) override {
+    return run(&QueryRunner::image, std::move(repository), std::move(reference), detail);
+  }
+  io::Task<Result<Page<Image>>> related(RelatedQuery query) override {
+    return run(&QueryRunner::related, std::move(query));
+  }
+  io::Task<Result<std::vector<Referrer>>> referrers(std::string repository, std::string digest) override {
+    return run(&QueryRunner::referrers, std::move(repository), std::move(digest));
+  }
+
+ private:
+  template <class T, class... Arguments>
+  io::Task<Result<T>> run(Result<T> (QueryRunner::*method)(const Arguments&...), Arguments... arguments) {
+    T answer;
+    std::function<Result<void>()> query = [&]() -> Result<void> {
+      HANSA_TRY(const IndexView index, shared_.index.view());
+      budget_.begin_query();
+      QueryRunner runner(index, caller_, shared_.read_sets, budget_);
+      HANSA_TRY(answer, (runner.*method)(arguments...));
+      return {};
+    };
+    auto done = co_await shared_.pool.run(std::move(query));
+    if (!done) co_return for_client(std::move(done).error());
+    co_return answer;
+  }
+
+  Error for_client(Error error) {
+    switch (error.code) {
+      case ErrorCode::not_found:
+        if (current_) return error;
+        return make_error(ErrorCode::unavailable, "not found, but the search index is not up to date; try again soon");
+      case ErrorCode::corrupt:
+        shared_.index.note_damage();
+        return make_error(ErrorCode::unavailable, "the search index is damaged and will be rebuilt; try again soon");
+      case ErrorCode::io:
+      case ErrorCode::internal:
+        shared_.log.warn("failed to read the search index", {{"error", error.message}});
+        return make_error(ErrorCode::unavailable, "the search index cannot be read; try again soon");
+      default: return error;
+    }
+  }
+
+  Shared& shared_;
+  const Caller caller_;
+  Budget budget_;
+  const bool current_;
+};
+
+std::string owner_of(const std::string& secret) {
+  return oci::Digest::compute(oci::Algorithm::sha256, as_bytes("search index " + secret)).hex();
+}
+
+class IndexService final : public Service {
+ public:
+  IndexService(const Ports& ports, const Options& options)
+      : ports_(ports),
+        reader_(ports.catalog, options.max_staleness),
+        shared_{.index = {ports.disk, ports.clock, options.path, owner_of(options.secret)},
+                .pool = {ports.clock, options.own_threads},
+                .read_sets = {},
+                .log = ports.log},
+        indexer_(ports, shared_.index, options.own_threads) {}
+
+  void start(io::TaskScope& scope) override { indexer_.run(scope); }
+  io::Task<void> stop() override { return indexer_.close(); }
+  Status status() const override { return indexer_.status(); }
+
+  io::Task<Result<std::unique_ptr<Session>>> open(auth::Access access) override {
+    meta::Revision newest_commit = 0;
+    bool stale = false;
+    {
+      HANSA_CO_TRY(auto view, co_await reader_.fresh_or_stale());
+      HANSA_CO_TRY(newest_commit, view.snapshot.mod_of(meta::head_key));
+      stale = view.outage.has_value();
+    }
+    HANSA_CO_TRY(const bool indexed, co_await indexer_.await(newest_commit));
+    if (!indexed) ++late_sessions_;
+    Caller caller{.access = std::move(access), .marks = {}};
+    if (const auth::Identity& identity = caller.access.identity(); !identity.anonymous()) {
+      HANSA_CO_TRY(caller.marks, accounts::Preferences(ports_.catalog).marks_of(identity.user));
+    }
+    co_return std::make_unique<IndexSession>(shared_, std::move(caller), ports_.clock, indexed && !stale);
+  }
+
+  Statistics statistics() const override {
+    const auto table = shared_.index.table();
+    Statistics statistics{.status = status(),
+                          .repositories = table->repositories(),
+                          .manifests = table->manifests(),
+                          .incomplete_manifests = indexer_.incomplete_manifests(),
+                          .late_sessions = late_sessions_};
+    shared_.pool.add_statistics(statistics);
+    return statistics;
+  }
+
+ private:
+  const Ports ports_;
+  registry::ConsistentReader reader_;
+  Shared shared_;
+  Indexer indexer_;
+  std::atomic<std::uint64_t> late_sessions_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Service> make_service(Ports ports, Options options) {
+  return std::make_unique<IndexService>(ports, options);
+}
+
+}  // namespace hansa::search
