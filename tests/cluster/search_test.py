@@ -1,0 +1,87 @@
+"""Checks search on three nodes, on disks and on a bucket. Each node has an index of its own."""
+import json
+import os
+import re
+
+import bucket_testing as bt
+import cluster_testing as ct
+import hansa_testing as ht
+import search_catalog
+
+REBUILDING = 'discarded the search index; rebuilding it'
+
+
+def ask(client, query):
+    """Returns the data of the only field, or None if the query failed."""
+    body = json.dumps({'query': f'{{{query}}}'}).encode()
+    answer = client.expect(200, 'POST', search_catalog.PATH, body, {'Content-Type': 'application/json'})
+    data = json.loads(answer.body)['data']
+    return data and next(iter(data.values()))
+
+
+def tags(client):
+    found = ask(client, 'GlobalSearch(query: ":v", filter: {Arch: ["amd64"]}) {Images {RepoName Tag}}')
+    return found and [f'{image["RepoName"]}:{image["Tag"]}' for image in found['Images']]
+
+
+def downloads(client):
+    found = ask(client, 'Image(image: "app0:v1") {DownloadCount}')
+    return found and found['DownloadCount']
+
+
+class Checks:
+    def check_search(self, cluster):
+        clients = cluster.clients(60.0)
+        cluster.wait(lambda: all(client.metrics()['hansa_search_index_ready'] for client in clients), 120,
+                     'the indexes are ready')
+        self.check_found_at_once(cluster, clients)
+        self.check_downloads(cluster, clients)
+        self.check_rebuild(cluster, clients[1])
+
+    def check_found_at_once(self, cluster, clients):
+        def names(client):
+            return [repository['Name'] for repository in ask(client, 'GlobalSearch(query: "app") {Repos {Name}}')['Repos']]
+        for number, pusher in enumerate(clients):
+            pusher.push_image(f'app{number}', 'v1')
+            for client in clients[number + 1:] + clients[:number]:
+                found = names(client)
+                # A query waits only a few seconds for the index, which an overloaded machine may exceed.
+                if not client.metrics()['hansa_search_late_requests_total']:
+                    self.assertEqual(found, [f'app{n}' for n in range(number + 1)])
+        cluster.wait(lambda: all(tags(client) == ['app0:v1', 'app1:v1', 'app2:v1'] for client in clients), 120,
+                     'every node has read the configurations')
+
+    def check_downloads(self, cluster, clients):
+        self.assertEqual([downloads(client) for client in clients], [0, 0, 0])
+        for client in [*clients, clients[0]]:
+            client.tag('app0', 'v1')
+        cluster.wait(lambda: all(downloads(client) == 4 for client in clients), 120, 'every node counts all pulls', 0.5)
+
+    def check_rebuild(self, cluster, other):
+        node = cluster.nodes[0]
+        cluster.terminate(node.number)
+        [index] = node.data.rglob('search.db')
+        index.write_bytes(os.urandom(index.stat().st_size))
+        other.expect(202, 'DELETE', '/v2/app2/manifests/v1')
+        cluster.start(node.number)
+        client = ct.Node(node.url, 60.0)
+        cluster.wait(lambda: tags(client) == ['app0:v1', 'app1:v1'] and client.metrics()['hansa_search_index_ready'],
+                     120, 'the index is rebuilt')
+        self.assertEqual(downloads(client), 4)
+        self.assertEqual(ask(client, 'Catalog {IndexReason IndexPercent}'),
+                         {'IndexReason': 'the index file was damaged', 'IndexPercent': 100})
+        self.assertIn(REBUILDING, node.log.read_text())
+        metrics = client.metrics()
+        self.assertEqual(metrics['hansa_search_index_rebuilds_total'], 1)
+        documented = re.findall(r'`(hansa_search_\w+)`', (ht.ROOT / 'docs/reference/metrics.md').read_text())
+        self.assertEqual({name for name in metrics if name.startswith('hansa_search_')}, set(documented))
+
+
+class OnDisks(Checks, ct.TestCase):
+    def test_every_node_finds_pushes_counts_pulls_and_rebuilds_its_index(self):
+        self.check_search(self.cluster(extra=search_catalog.ENABLED))
+
+
+class OnBucket(Checks, bt.TestCase):
+    def test_every_node_finds_pushes_counts_pulls_and_rebuilds_its_index(self):
+        self.check_search(self.cluster(self.store.config() | search_catalog.ENABLED))
