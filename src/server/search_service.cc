@@ -6,6 +6,7 @@
 
 #include "accounts/accounts.h"
 #include "api/search/routes.h"
+#include "search/service.h"
 #include "server/version.h"
 
 namespace hansa::server {
@@ -34,7 +35,7 @@ void SearchService::configure(const config::Config& config) {
 
 std::vector<api::Route> SearchService::routes(node::Node& node, const config::Config& config) {
   configure(config);
-  return api::search::routes({.search = nullptr,
+  return api::search::routes({.search = node.search(),
                               .preferences = config.extensions.ui ? &node.accounts().preferences() : nullptr,
                               .server_info = [this] {
                                 const MutexLock lock(mutex_);
