@@ -28,6 +28,7 @@
 #include "io/asio/posix_disk.h"
 #include "server/application.h"
 #include "server/data_directory.h"
+#include "server/ldap_login.h"
 #include "server/logins.h"
 #include "server/version.h"
 
@@ -129,6 +130,9 @@ int verify(const std::string& file) {
     for (const auto& skipped : users ? users->warnings() : std::vector<std::string>()) {
       warnings.push_back(path + ": " + skipped);
     }
+  }
+  if (const auto& ldap = loaded->http.auth.ldap) {
+    if (const auto usable = server::check_ldap(*ldap); !usable) warnings.push_back(usable.error().message);
   }
   for (const auto& warning : warnings) {
     std::fprintf(stderr, "hansa: %s: warning: %s\n", file.c_str(), warning.c_str());

@@ -5,6 +5,7 @@
 #include "config/bearer.h"
 #include "config/certificates.h"
 #include "config/config.h"
+#include "config/ldap.h"
 #include "config/reader.h"
 
 namespace hansa::config {
@@ -29,7 +30,7 @@ std::string read_htpasswd_path(const Reader& in, Problems& problems) {
 }  // namespace
 
 bool Auth::has_passwords() const {
-  if (!htpasswd.empty() || api_keys) return true;
+  if (!htpasswd.empty() || ldap || api_keys) return true;
   return false;
 }
 
@@ -41,6 +42,7 @@ bool Auth::has_methods() const {
 std::vector<std::string> Auth::watched_files() const {
   std::vector<std::string> files = {htpasswd};
   files.push_back(bearer.key_file);
+  if (ldap) files.insert(files.end(), {ldap->credentials_file, ldap->ca_file});
   return files;
 }
 
@@ -48,6 +50,7 @@ void Auth::adopt_reloadable(const Auth& fresh) {
   htpasswd = fresh.htpasswd;
   fail_delay = fresh.fail_delay;
   mtls = fresh.mtls;
+  ldap = fresh.ldap;
   secure_session = fresh.secure_session;
   bearer = fresh.bearer;
 }
@@ -58,6 +61,7 @@ Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
   out.api_keys = in.flag("http.auth.apikey");
   out.secure_session = in.flag("http.auth.secureSession");
   out.fail_delay = read_fail_delay(in, problems);
+  out.ldap = read_ldap(in, problems);
   out.mtls = read_certificate_settings(in, http.client_certificates(), problems);
   out.bearer = read_bearer(in, out.has_passwords(), problems);  // Last, because it depends on the other methods.
   return out;

@@ -1,10 +1,12 @@
 // The section http.auth. Each way of logging in has one member here and a reader in a file of its own.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "auth/certificate_settings.h"
+#include "auth/ldap_settings.h"
 #include "bearer/settings.h"
 #include "io/time.h"
 
@@ -18,6 +20,7 @@ struct Auth {
   std::string htpasswd;  // Path, or empty if unset.
   io::Duration fail_delay{};
   auth::CertificateSettings mtls;
+  std::optional<auth::LdapSettings> ldap;
   bool api_keys = false;
   bool secure_session = false;  // Cookies are restricted to HTTPS even if the request does not appear to use it.
   bearer::Settings bearer;

@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "server/account_service.h"
 #include "server/bearer_login.h"
+#include "server/ldap_login.h"
 
 namespace hansa::server {
 namespace {
@@ -68,6 +69,7 @@ Logins::Logins(io::Clock& clock, io::Random& random, io::asio::EventLoops& loops
 
 // Features are configured in this order, so a later one can use what an earlier one put into the settings.
 void Logins::make_features() {
+  features_.push_back(std::make_unique<LdapLogin>(ports_));
   features_.push_back(std::make_unique<AccountService>(ports_));
   features_.push_back(std::make_unique<BearerLogin>(ports_));  // Last, because it asks which verifiers exist.
 }

@@ -88,10 +88,12 @@ class Slapd:
     def start(self):
         """Starts the server. After stop(), it has the same ports and entries as before."""
         log = self.directory / 'slapd.log'
+        # The certificate does not name the first address.
+        urls = [f'ldap://{host}:{self.port} ldaps://{host}:{self.tls_port}' for host in ['127.0.0.2', '127.0.0.1']]
         with open(log, 'ab') as output:
             self.process = subprocess.Popen(
-                [self.program, '-d', 'none', '-f', self.directory / 'slapd.conf', '-h',
-                 f'ldap://127.0.0.1:{self.port} ldaps://127.0.0.1:{self.tls_port}'], stdout=output, stderr=output)
+                [self.program, '-d', 'none', '-f', self.directory / 'slapd.conf', '-h', ' '.join(urls)],
+                stdout=output, stderr=output)
 
         def listens():
             assert self.process.poll() is None, f'slapd exited:\n{log.read_text()}'

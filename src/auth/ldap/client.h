@@ -1,0 +1,57 @@
+// Finds users in a directory and checks their passwords, over a small pool of connections.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "auth/ldap/connection.h"
+#include "base/log.h"
+#include "io/clock.h"
+
+namespace hansa::auth::ldap {
+
+// An older connection is not used again, because a firewall may have dropped it without notice.
+inline constexpr io::Duration max_idle_time = std::chrono::seconds(30);
+
+struct Query {
+  std::string user;
+  std::optional<std::string> password;  // If absent, the user is only looked up.
+};
+
+struct User {
+  std::string name;  // As the directory spells it.
+  std::vector<std::string> groups;
+};
+
+// Thread-safe. It has at most as many connections as threads that call it at once. `clock` and `log` must outlive it.
+class Client {
+ public:
+  Client(LdapSettings settings, LdapAccount searcher, const io::Clock& clock, Logger& log);
+
+  // Returns nullopt for an unknown or ambiguous name or a wrong password. Blocks until `interruption` is triggered at
+  // the latest. An error describes the cause for the operator.
+  Result<std::optional<User>> run(const Query& query, Interruption& interruption);
+
+ private:
+  struct Idle {
+    std::unique_ptr<Connection> connection;
+    io::BootTime since;
+  };
+
+  std::unique_ptr<Connection> take_idle();
+  Result<void> bind_searcher(Connection& connection, Interruption& interruption) const;
+  Result<std::unique_ptr<Connection>> searching_connection(Interruption& interruption);
+  Result<std::optional<User>> identify(Connection& connection, const Query& query, Interruption& interruption) const;
+
+  const LdapSettings settings_;
+  const LdapAccount searcher_;
+  const io::Clock& clock_;
+  Logger& log_;
+  Mutex mutex_;
+  std::vector<Idle> idle_ HANSA_GUARDED_BY(mutex_);
+};
+
+}  // namespace hansa::auth::ldap
