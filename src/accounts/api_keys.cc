@@ -168,7 +168,7 @@ io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::read_key(const ReadPoint& po
   HANSA_CO_TRY(auto key, co_await reader_.read<ApiKeyRecord>(point, keys::api_key(id)));
   if (key == nullptr || key->expired_at(unix_ms(catalog_.wall_time()))) co_return Found{};
   HANSA_CO_TRY(auto owner, co_await reader_.read<UserRecord>(point, keys::user(key->user)));
-  co_return owner == nullptr ? Found{} : Found{std::move(key), std::move(owner)};
+  co_return owner == nullptr ? Found{} : Found{std::move(key), std::move(owner), point.passed()};
 }
 
 io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find_by_secret(std::string_view secret) {

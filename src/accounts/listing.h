@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "accounts/records.h"
+#include "auth/access.h"
 #include "catalog/catalog.h"
 
 namespace hansa::accounts {
@@ -31,6 +33,7 @@ template <class Record>
 struct Credential {
   std::shared_ptr<const Record> record = nullptr;
   std::shared_ptr<const UserRecord> owner = nullptr;
+  std::optional<auth::PassedBarrier> barrier = std::nullopt;  // nullopt during an outage of the metadata store.
 
   explicit operator bool() const { return record != nullptr; }
   // Returns the groups of the owner's latest login.

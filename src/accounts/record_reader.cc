@@ -39,7 +39,7 @@ io::Task<Result<ReadPoint>> RecordReader::begin(const std::string& key, std::str
   }
   auto passed = co_await catalog_.barrier();
   if (passed) {
-    point.revision = passed->revision;
+    point.barrier = {.revision = passed->revision, .round = passed->round};
     co_return point;
   }
   const ErrorCode code = passed.error().code;

@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "accounts/records.h"
+#include "auth/access.h"
 #include "base/mutex.h"
 #include "base/per_client_quota.h"
 #include "catalog/catalog.h"
@@ -43,9 +44,11 @@ struct ClusterPorts {
 
 // The point in time from which one request reads.
 struct ReadPoint {
-  meta::Revision revision = 0;
+  auth::PassedBarrier barrier = {};
   std::optional<Error> outage = std::nullopt;  // Why the barrier failed, if it did.
   std::shared_ptr<void> slot = nullptr;        // Counts against max_unknown_credentials while it exists.
+
+  std::optional<auth::PassedBarrier> passed() const { return outage ? std::nullopt : std::optional(barrier); }
 };
 
 class RecordReader {
@@ -67,7 +70,7 @@ class RecordReader {
     if (point.outage) {
       found = co_await read_during_outage(*point.outage, key, &decode_untyped<Record>);
     } else {
-      found = read_view(point.revision, key, &decode_untyped<Record>);
+      found = read_view(point.barrier.revision, key, &decode_untyped<Record>);
     }
     if (!found) co_return std::move(found).error();
     co_return std::static_pointer_cast<const Record>(*std::move(found));
@@ -79,7 +82,7 @@ class RecordReader {
     ReadPoint point;
     if (!cluster_) {  // The barrier of a single node does not wait.
       HANSA_CO_TRY(const meta::BarrierResult passed, co_await catalog_.barrier());
-      point.revision = passed.revision;
+      point.barrier.revision = passed.revision;
     }
     co_return co_await read<Record>(point, std::move(key));
   }

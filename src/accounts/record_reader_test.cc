@@ -104,6 +104,12 @@ TEST_F(Outage, APeerReportsLoginsAndLogoutsThatTheViewHasMissed) {
   EXPECT_TRUE(find(later).value());
 }
 
+TEST_F(Outage, AFailedBarrierIsNotOfferedToTheRestOfTheRequest) {
+  EXPECT_FALSE(find(id).value().barrier);
+  store.reachable = true;
+  EXPECT_TRUE(find(id).value().barrier);
+}
+
 TEST_F(Outage, WithoutAPeerTheViewAdmitsForALimitedTimeAndProvesNoAbsence) {
   peer.reachable = false;
   EXPECT_TRUE(find(id).value());

@@ -65,7 +65,7 @@ io::Task<Result<Credential<SessionRecord>>> Sessions::find(std::string id, std::
   HANSA_CO_TRY(auto session, co_await reader_.read<SessionRecord>(point, key));
   if (session == nullptr || unix_ms(catalog_.wall_time()) >= session->expires_ms) co_return Found{};
   HANSA_CO_TRY(auto owner, co_await reader_.read<UserRecord>(point, keys::user(session->user)));
-  co_return owner == nullptr ? Found{} : Found{std::move(session), std::move(owner)};
+  co_return owner == nullptr ? Found{} : Found{std::move(session), std::move(owner), point.passed()};
 }
 
 io::Task<Result<Page<SessionRecord>>> Sessions::list(ListQuery query) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,12 @@ struct MirrorHints {
   std::string via;       // The Hansa-Via header (upstream/client.h).
 };
 
+// A barrier of the metadata store (meta::BarrierResult) that was passed to check the credential of a request.
+struct PassedBarrier {
+  std::uint64_t revision = 0;
+  std::uint64_t round = 0;
+};
+
 // A caller's identity, together with the policy that was in force when its request arrived.
 class Access {
  public:
@@ -82,7 +89,13 @@ class Access {
   const MirrorHints& mirror_hints() const { return mirror_hints_; }
   void set_mirror_hints(MirrorHints hints) { mirror_hints_ = std::move(hints); }
 
+  // Returns a barrier that began after the request arrived, if there was one. The lookup of a manifest then needs no
+  // other. Code that must see changes made during the request resets it first.
+  const std::optional<PassedBarrier>& barrier() const { return barrier_; }
+  void set_barrier(std::optional<PassedBarrier> barrier) { barrier_ = barrier; }
+
  private:
+  std::optional<PassedBarrier> barrier_;
   Identity identity_;
   std::string client_;
   MirrorHints mirror_hints_;

@@ -93,6 +93,7 @@ Admission admit(const AuthSettings& settings, const Credentials& credentials, Lo
     policy = std::make_shared<NarrowedPolicy>(std::move(policy), scope);
   }
   Admission admission{.access = Access(with_configured_groups(settings, login), std::move(policy))};
+  admission.access.set_barrier(login.barrier);
   admission.own_token = scope != nullptr;
   admission.needs_wider_token = !covered || login.rights == Rights::replaced;
   admission.login = std::move(login);

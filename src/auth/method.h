@@ -39,6 +39,7 @@ struct Login {
   std::shared_ptr<const AccessPolicy> policy = nullptr;
   std::string password_fingerprint = {};  // For htpasswd, the entry that matched (UserDirectory::password_fingerprint).
   bool metrics_in_scope = false;          // For Rights::narrowed, whether the scopes include the metrics.
+  std::optional<PassedBarrier> barrier = std::nullopt;  // Only for a login that is not cached. See Access::barrier().
 };
 
 // A login; or nullopt if the credentials are not of this kind, so that the next method is asked; or an error.

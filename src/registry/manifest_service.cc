@@ -65,7 +65,12 @@ void set_permission_checks(catalog::ManifestPut& put, const auth::Access& who) {
 io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Access who, oci::RepositoryName repository,
                                                                        oci::Reference reference) {
   HANSA_CO_CHECK(require(who, auth::Action::read, repository));
-  const auto barrier = co_await deps_.catalog.barrier();
+  Result<meta::BarrierResult> barrier = meta::BarrierResult{};
+  if (const auto& passed = who.barrier()) {
+    barrier = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
+  } else {
+    barrier = co_await deps_.catalog.barrier();
+  }
   if (barrier) {
     if (auto cached = lookups_.find(*barrier, repository, reference))
       co_return FoundManifest{.state = std::move(cached)};

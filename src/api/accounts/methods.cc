@@ -14,7 +14,8 @@ io::Task<auth::Verdict> SessionLogin::by_id(std::string id, std::string client) 
   co_return auth::Login{.identity = {.user = session.record->user,
                                      .groups = *std::move(groups),
                                      .method = auth::Method::session,
-                                     .credential = std::move(id)}};
+                                     .credential = std::move(id)},
+                        .barrier = session.barrier};
 }
 
 io::Task<Result<std::vector<std::string>>> SessionLogin::start(const auth::Login& login,
@@ -57,7 +58,8 @@ io::Task<auth::Verdict> ApiKeyLogin::admit(const accounts::Credential<accounts::
                                      .credential = key.record->id},
                         .rights = scopes ? auth::Rights::narrowed : auth::Rights::configured,
                         .policy = scopes,
-                        .metrics_in_scope = scopes && scopes->allows_metrics()};
+                        .metrics_in_scope = scopes && scopes->allows_metrics(),
+                        .barrier = key.barrier};
 }
 
 io::Task<auth::Verdict> AccountResolver::resolve(const auth::Identity& named) {

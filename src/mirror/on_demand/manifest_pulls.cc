@@ -101,8 +101,10 @@ io::Task<ManifestPulls::Found> ManifestPulls::complete_by_digest(const Pull& pul
 
 io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Reference reference) {
   registry::Registry& registry = context_.ports.registry;
-  if (pull.with_body) co_return co_await registry.get_manifest(pull.who, pull.route.local, std::move(reference));
-  HANSA_CO_TRY(auto head, co_await registry.head_manifest(pull.who, pull.route.local, std::move(reference)));
+  auth::Access who = pull.who;
+  who.set_barrier(std::nullopt);  // The manifest may have been fetched since.
+  if (pull.with_body) co_return co_await registry.get_manifest(std::move(who), pull.route.local, std::move(reference));
+  HANSA_CO_TRY(auto head, co_await registry.head_manifest(std::move(who), pull.route.local, std::move(reference)));
   co_return registry::ManifestContent{.head = std::move(head), .body = nullptr};
 }
 
