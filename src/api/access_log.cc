@@ -69,8 +69,10 @@ struct SizeOf {
 };
 
 std::string whole_target(const http::Request& request) {
-  if (!request.query.has("ticket")) return request.target;
-  return std::string(request.path()) + "?ticket=******";
+  for (const char* secret : {"ticket", "code"}) {
+    if (request.query.has(secret)) return std::string(request.path()) + "?" + secret + "=******";
+  }
+  return request.target;
 }
 
 }  // namespace

@@ -18,8 +18,8 @@ inline constexpr std::size_t max_logged_target = 2 * 1024;   // Fits every valid
 // Returns the size of the body in bytes, or 0 for a stream of unknown length.
 std::uint64_t body_size(const http::Body& body);
 
-// Returns the path and query for logging, truncated to max_logged_target. It masks a ticket, which is a temporary
-// credential.
+// Returns the path and query for logging, truncated to max_logged_target. It masks a ticket and an authorization
+// code, which are temporary credentials.
 std::string loggable_target(const http::Request& request);
 
 // Logs one "HTTP API" line with clientIP, method, path, statusCode, latency, bodySize, headers and, if known, username.

@@ -32,6 +32,12 @@ bool may_use_cookies(const http::Request& request, const Cors& cors, bool from_u
 
 }  // namespace
 
+std::string all_cookies(const http::Request& request) {
+  std::string cookies;
+  for (const auto field : request.headers.all("Cookie")) cookies.append(cookies.empty() ? "" : "; ").append(field);
+  return cookies;
+}
+
 auth::Credentials credentials_of(const http::Request& request, const Cors& cors, Need need,
                                  const oci::RepositoryName& repository) {
   auth::Credentials credentials;
@@ -39,9 +45,8 @@ auth::Credentials credentials_of(const http::Request& request, const Cors& cors,
   if (!fields.empty()) credentials.authorization = std::string(fields.front());
   credentials.several = fields.size() > 1;
   credentials.from_ui = request.headers.get("X-ZOT-API-CLIENT") == "zot-ui";
-  const auto cookies = request.headers.all("Cookie");
-  if (!cookies.empty() && may_use_cookies(request, cors, credentials.from_ui)) {
-    for (const auto field : cookies) credentials.cookies.append(credentials.cookies.empty() ? "" : "; ").append(field);
+  if (request.headers.get("Cookie") && may_use_cookies(request, cors, credentials.from_ui)) {
+    credentials.cookies = all_cookies(request);
   }
   credentials.certificate = request.connection.certificate;
   credentials.client = http::client_network(request.connection.client);

@@ -1,6 +1,8 @@
 // Extracts what authentication needs from a request.
 #pragma once
 
+#include <string>
+
 #include "api/cors.h"
 #include "api/route.h"
 #include "auth/credentials.h"
@@ -12,5 +14,9 @@ namespace hansa::api {
 // name. Cookies are omitted if another site may have caused the request.
 auth::Credentials credentials_of(const http::Request& request, const Cors& cors, Need need,
                                  const oci::RepositoryName& repository);
+
+// Returns the Cookie fields joined by "; ", even if another site has caused the request. A route that uses them needs
+// its own protection against forged requests. All others use Credentials::cookies.
+std::string all_cookies(const http::Request& request);
 
 }  // namespace hansa::api

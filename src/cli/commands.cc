@@ -30,6 +30,7 @@
 #include "server/data_directory.h"
 #include "server/ldap_login.h"
 #include "server/logins.h"
+#include "server/openid_login.h"
 #include "server/version.h"
 
 namespace hansa::cli {
@@ -133,6 +134,9 @@ int verify(const std::string& file) {
   }
   if (const auto& ldap = loaded->http.auth.ldap) {
     if (const auto usable = server::check_ldap(*ldap); !usable) warnings.push_back(usable.error().message);
+  }
+  if (const auto read = server::read_openid_registrations(loaded->http.auth.openid); !read) {
+    warnings.push_back(read.error().message);
   }
   for (const auto& warning : warnings) {
     std::fprintf(stderr, "hansa: %s: warning: %s\n", file.c_str(), warning.c_str());

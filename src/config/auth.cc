@@ -6,6 +6,7 @@
 #include "config/certificates.h"
 #include "config/config.h"
 #include "config/ldap.h"
+#include "config/openid.h"
 #include "config/reader.h"
 
 namespace hansa::config {
@@ -43,6 +44,9 @@ std::vector<std::string> Auth::watched_files() const {
   std::vector<std::string> files = {htpasswd};
   files.push_back(bearer.key_file);
   if (ldap) files.insert(files.end(), {ldap->credentials_file, ldap->ca_file});
+  for (const openid::ProviderSettings& provider : openid.providers) {
+    files.insert(files.end(), {provider.credentials_file, provider.key_file});
+  }
   return files;
 }
 
@@ -51,6 +55,7 @@ void Auth::adopt_reloadable(const Auth& fresh) {
   fail_delay = fresh.fail_delay;
   mtls = fresh.mtls;
   ldap = fresh.ldap;
+  if (!openid.providers.empty()) openid = fresh.openid;  // The routes exist only if there was a provider at the start.
   secure_session = fresh.secure_session;
   bearer = fresh.bearer;
 }
@@ -58,7 +63,9 @@ void Auth::adopt_reloadable(const Auth& fresh) {
 Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
   Auth out;
   out.htpasswd = read_htpasswd_path(in, problems);
-  out.api_keys = in.flag("http.auth.apikey");
+  out.openid = read_openid(in, http, problems);
+  // Registry clients cannot log in at an identity provider, so its users need API keys.
+  out.api_keys = in.flag("http.auth.apikey") || !out.openid.providers.empty();
   out.secure_session = in.flag("http.auth.secureSession");
   out.fail_delay = read_fail_delay(in, problems);
   out.ldap = read_ldap(in, problems);

@@ -9,6 +9,7 @@
 #include "auth/ldap_settings.h"
 #include "bearer/settings.h"
 #include "io/time.h"
+#include "openid/settings.h"
 
 namespace hansa::config {
 
@@ -21,6 +22,7 @@ struct Auth {
   io::Duration fail_delay{};
   auth::CertificateSettings mtls;
   std::optional<auth::LdapSettings> ldap;
+  openid::Settings openid;
   bool api_keys = false;
   bool secure_session = false;  // Cookies are restricted to HTTPS even if the request does not appear to use it.
   bearer::Settings bearer;

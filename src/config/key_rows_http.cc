@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 127> http_rows =
+const std::array<Key, 110> http_rows =
   {{
     {"http", object, built, "", "The HTTP listener and access to it"},
     {"http.address", text, built, "127.0.0.1", "Address to listen on; an empty string means all addresses"},
@@ -100,23 +100,6 @@ const std::array<Key, 127> http_rows =
      "Name or ARN of a secret that maps key ids to the token server's public keys"},
     {"http.auth.bearer.awsSecretsManager.refreshInterval", duration, built, "1m",
      "Interval between reads of the secret"},
-    {"http.auth.openid", object, not_built, "", "Login in a browser"},
-    {"http.auth.openid.providers", map, not_built, "", "By name: google, gitlab, github, oidc"},
-    {"http.auth.openid.providers.*", object, not_built, "", "One provider"},
-    {"http.auth.openid.providers.*.name", text, not_built, "", "Shown to users"},
-    {"http.auth.openid.providers.*.credentialsFile", text, not_built, "", "clientid and clientsecret"},
-    {"http.auth.openid.providers.*.clientid", text, not_built, "", "Client"},
-    {"http.auth.openid.providers.*.clientsecret", text, not_built, "", "Secret"},
-    {"http.auth.openid.providers.*.issuer", text, not_built, "", "Address"},
-    {"http.auth.openid.providers.*.discoveryurl", text, not_built, "", "Address of the discovery document"},
-    {"http.auth.openid.providers.*.keypath", text, not_built, "", "Key"},
-    {"http.auth.openid.providers.*.authurl", text, not_built, "", "Address of the login"},
-    {"http.auth.openid.providers.*.tokenurl", text, not_built, "", "Address of the tokens"},
-    {"http.auth.openid.providers.*.scopes", texts, not_built, "", "Scopes"},
-    {"http.auth.openid.providers.*.claimMapping", object, not_built, "", "Mapping of claims to users"},
-    {"http.auth.openid.providers.*.claimMapping.username", text, not_built, "", "Claim of the user's name"},
-    {"http.auth.openid.providers.*.claimMapping.groups", text, not_built, "", "Claim of the groups"},
-    {"http.auth.openid.callbackAllowOrigins", texts, not_built, "", "Origins to which a login may redirect"},
     {"http.auth.sessionKeysFile", text, ignored, "", "a session cookie is a random secret and needs no key"},
     {"http.auth.sessionHashKey", free, ignored, "", "a session cookie is a random secret and needs no key"},
     {"http.auth.sessionEncryptKey", free, ignored, "", "a session cookie is a random secret and needs no key"},

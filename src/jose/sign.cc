@@ -104,7 +104,8 @@ Result<std::string> sign_token(std::string_view algorithm, std::string_view pem,
                                std::string_view claims) {
   nlohmann::json header = {{"alg", algorithm}, {"typ", "JWT"}};
   if (!key_id.empty()) header["kid"] = key_id;
-  const std::string content = crypto::base64url_encode(cloud::format_json(header)) + "." + crypto::base64url_encode(claims);
+  const std::string content =
+      crypto::base64url_encode(cloud::format_json(header)) + "." + crypto::base64url_encode(claims);
   HANSA_TRY(const std::string signature, sign_jws(algorithm, pem, content));
   return content + "." + crypto::base64url_encode(signature);
 }

@@ -13,6 +13,9 @@ constexpr io::Duration last_key_use_flush_limit = std::chrono::seconds(2);
 
 api::UserSources user_sources(const config::Http& http, const auth::AuthSettings& settings) {
   api::UserSources sources{.directory = settings.directory, .certificates = http.client_certificates()};
+  for (const auto& provider : http.auth.openid.providers) {
+    sources.openid_origins.push_back(accounts::openid_origin(provider.key));
+  }
   return sources;
 }
 

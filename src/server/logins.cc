@@ -13,6 +13,7 @@
 #include "server/account_service.h"
 #include "server/bearer_login.h"
 #include "server/ldap_login.h"
+#include "server/openid_login.h"
 
 namespace hansa::server {
 namespace {
@@ -70,7 +71,10 @@ Logins::Logins(io::Clock& clock, io::Random& random, io::asio::EventLoops& loops
 // Features are configured in this order, so a later one can use what an earlier one put into the settings.
 void Logins::make_features() {
   features_.push_back(std::make_unique<LdapLogin>(ports_));
-  features_.push_back(std::make_unique<AccountService>(ports_));
+  auto accounts = std::make_unique<AccountService>(ports_);
+  auto browser_login = std::make_unique<OpenidLogin>(ports_, *accounts);
+  features_.push_back(std::move(accounts));
+  features_.push_back(std::move(browser_login));
   features_.push_back(std::make_unique<BearerLogin>(ports_));  // Last, because it asks which verifiers exist.
 }
 

@@ -18,6 +18,7 @@ std::optional<api::search::ServerInfo::Logins> logins_of(const config::Http& htt
   logins.passwords = !http.auth.htpasswd.empty();
   logins.api_keys = http.auth.api_keys;
   if (http.auth.bearer.accepts_tokens()) logins.bearer = {http.auth.bearer.realm, http.auth.bearer.service};
+  for (const auto& provider : http.auth.openid.providers) logins.openid_providers[provider.key] = provider.name;
   logins.anonymous_access = http.policy && http.policy->admits_anonymous();
   return logins;
 }

@@ -432,8 +432,8 @@ class Balancer:
 
     GUIDE = ht.ROOT / 'docs/how-to/load-balancers-and-mirrors.md'
 
-    def __init__(self, directory, urls, health_checks=False):
-        self.port, self.file, self.process = tool.free_ports(1)[0], pathlib.Path(directory) / 'haproxy.cfg', None
+    def __init__(self, directory, urls, health_checks=False, port=None):
+        self.port, self.file, self.process = port or ht.free_port(), pathlib.Path(directory) / 'haproxy.cfg', None
         text, = re.findall(r'```haproxy\n(.*?)```', self.GUIDE.read_text(), re.DOTALL)
         text = text.replace('bind :5000', f'bind 127.0.0.1:{self.port}')
         if not health_checks:
@@ -448,7 +448,8 @@ class Balancer:
         if not program:
             ht.missing_tool('haproxy is not installed; apt-get install haproxy')
         self.process = subprocess.Popen([program, '-db', '-n', '2000', '-f', str(self.file)], stderr=subprocess.DEVNULL)
-        assert tool.wait_until(lambda: tool.get(f'http://127.0.0.1:{self.port}/v2/')[0] == 200, 10), 'haproxy is not up'
+        ping = f'http://127.0.0.1:{self.port}/v2/'
+        assert tool.wait_until(lambda: tool.get(ping)[0] in (200, 401), 10), 'haproxy is not up'
         return self
 
     def __exit__(self, *_):

@@ -122,7 +122,8 @@ class Visitor:
 
     def authorize(self, url, name):
         """Signs in at the provider, or cancels if `name` is None. Returns the callback URL without visiting it."""
-        self.cookies(url).pop('_session', None)  # The provider would remember the previous person.
+        for cookie in [cookie for cookie in self.cookies(url) if cookie.startswith('_session')]:
+            del self.cookies(url)[cookie]  # The provider would remember the previous person.
         for _ in range(MAX_REDIRECTS):
             if '/zot/auth/callback/' in urllib.parse.urlsplit(url).path:
                 return url

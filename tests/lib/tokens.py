@@ -77,11 +77,13 @@ class JsonHandler(http.server.BaseHTTPRequestHandler):
                           self.rfile.read(int(self.headers.get('Content-Length', 0))).decode())
         self.server.requests.append(request)
         self.server.answering.wait()
-        status, document = self.server.answer(request)
+        status, document, *headers = self.server.answer(request)
         body = json.dumps(document).encode()
         self.send_response(status)
         self.send_header('Content-Type', 'application/json')
         self.send_header('Content-Length', len(body))
+        for name, value in headers:
+            self.send_header(name, value)
         self.end_headers()
         self.wfile.write(body)
 
@@ -91,7 +93,8 @@ class JsonHandler(http.server.BaseHTTPRequestHandler):
 class JsonServer(http.server.ThreadingHTTPServer):
     """A running server that records its `requests`. A subclass defines answer(request), which returns (status, JSON).
 
-    `tls` is an ht.Certificates. While the event `answering` is cleared, requests hang. It is a context manager.
+    Headers may follow as (name, value). `tls` is an ht.Certificates. While the event `answering` is cleared, requests
+    hang. It is a context manager.
     """
 
     def __init__(self, tls=None):

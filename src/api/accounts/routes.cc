@@ -8,6 +8,7 @@
 #include "accounts/times.h"
 #include "api/api.h"
 #include "api/body.h"
+#include "api/credentials.h"
 
 namespace hansa::api {
 namespace {
@@ -82,10 +83,8 @@ Result<accounts::KeyRequest> parse_key_request(const std::string& body) {
 
 Answer log_out(AccountRoutes ports, Call& call) {
   // As in zot, the header of the web interface is not needed. The API has already refused requests from other sites.
-  std::string cookies;
-  for (const auto field : call.request.headers.all("Cookie")) cookies.append(cookies.empty() ? "" : "; ").append(field);
   nlohmann::json body = nlohmann::json::object();
-  if (std::string id = session_id_in(cookies); !id.empty()) {
+  if (std::string id = session_id_in(all_cookies(call.request)); !id.empty()) {
     HANSA_CO_TRY(const std::string origin, co_await ports.browsers.end(call.credentials, std::move(id)));
     if (ports.end_session_url && origin.starts_with(accounts::openid_origin_prefix)) {
       const std::string url = co_await ports.end_session_url(origin.substr(accounts::openid_origin_prefix.size()));

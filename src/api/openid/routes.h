@@ -1,0 +1,28 @@
+// The routes of the browser login: GET /zot/auth/login and GET /zot/auth/callback/{provider}.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "api/accounts/browser_sessions.h"
+#include "api/route.h"
+#include "auth/audit.h"
+#include "catalog/catalog.h"
+#include "openid/relying_party.h"
+
+namespace hansa::api {
+
+// The referenced objects must outlive all requests.
+struct OpenidServices {
+  // Returns the relying party of the current configuration, which is never null. It is called on any event loop.
+  std::function<std::shared_ptr<openid::RelyingParty>()> party;
+  BrowserSessions& sessions;
+  catalog::Catalog& catalog;
+  auth::Audit audit;
+  bool has_login_page = false;  // The web interface explains failed logins at openid::login_page_path.
+};
+
+std::vector<Route> openid_routes(OpenidServices services);
+
+}  // namespace hansa::api

@@ -1,0 +1,92 @@
+// Client is the registry as an OAuth 2.0 client of one provider (RFC 6749, section 4.1, with PKCE).
+//
+// A request fails with ErrorCode::unauthenticated if the provider refuses it, and with any other code if the provider
+// is unavailable. No message contains a secret.
+//
+// Thread safety: may be used from any executor.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "cloud/exchange.h"
+#include "cloud/url.h"
+#include "io/clock.h"
+#include "io/http_client.h"
+#include "io/random.h"
+#include "io/task.h"
+#include "openid/login_state.h"
+#include "openid/settings.h"
+
+namespace hansa::openid {
+
+inline constexpr io::Duration provider_timeout = std::chrono::seconds(4);  // For one request.
+inline constexpr std::size_t max_provider_response_bytes = 1 * MiB;
+
+// The referenced objects must outlive every object of this module.
+struct Ports {
+  io::HttpClient& http;
+  io::Clock& clock;
+  io::Random& random;
+  Logger& log;
+};
+
+// The private key with which a client authenticates instead of a secret (RFC 7523, section 2.2).
+struct ClientKey {
+  std::string id;
+  std::string pem;
+  std::string algorithm;
+
+  // Chooses the algorithm. Fails with ErrorCode::invalid unless `pem` is an unencrypted private key. Blocks.
+  static Result<ClientKey> make(std::string id, std::string pem);
+};
+
+// The settings of a provider, completed with the contents of the files that they name.
+struct Registration {
+  ProviderSettings settings;
+  std::optional<ClientKey> key = {};
+};
+
+struct Tokens {
+  std::string access_token;  // Can be written in a header field.
+  std::string id_token;      // May be empty.
+};
+
+// Appends parameters to an endpoint, which may already have a query (RFC 6749, section 3.1).
+std::string with_query(std::string_view endpoint, const cloud::Query& query);
+
+// Converts a response with a failure status to an error. `source` is the subject of the message.
+Error provider_error(std::string_view source, const cloud::Response& response);
+
+class Client {
+ public:
+  Client(Ports ports, Registration registration, std::string redirect_uri);
+
+  const ProviderSettings& settings() const { return registration_.settings; }
+  io::HttpTls tls() const;
+
+  // Returns the parameters of the authorization request that all providers take.
+  cloud::Query authorization_query(const LoginState& login, bool pkce) const;
+  // Exchanges an authorization code for tokens. `code_verifier` is empty if the login does not use PKCE.
+  io::Task<Result<Tokens>> redeem(std::string token_url, std::string code, std::string code_verifier) const;
+  // Requests JSON on behalf of a person, and returns the response whatever its status.
+  io::Task<Result<cloud::Response>> get(std::string url, std::string access_token) const;
+
+ private:
+  io::Task<Result<cloud::Response>> post_authenticated(std::string url, cloud::Query form) const;
+  io::Task<Result<cloud::Response>> post(std::string url, cloud::Query form, io::HttpHeaders headers) const;
+  io::Task<Result<cloud::Response>> send(io::HttpExchange request) const;
+  Result<std::string> make_assertion() const;
+
+  const Ports ports_;
+  const Registration registration_;
+  const std::string redirect_uri_;
+};
+
+}  // namespace hansa::openid

@@ -1,0 +1,104 @@
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "cloud/json_fields.h"
+#include "jose/issuer.h"
+#include "jose/token.h"
+#include "openid/provider.h"
+
+namespace hansa::openid {
+namespace {
+
+// Many providers that support PKCE do not say so, and the others ignore it (RFC 7636, section 5).
+bool permits_pkce(const jose::Provider& published) {
+  const nlohmann::json document = cloud::parse_json(published.document);
+  const nlohmann::json& methods = cloud::json_member(document, "code_challenge_methods_supported");
+  return !methods.is_array() || methods.empty() ||
+         std::ranges::any_of(methods, [](const nlohmann::json& method) { return method == "S256"; });
+}
+
+// Detects a code of another provider before it is sent to this one (RFC 9207, section 2.4).
+Result<void> check_response_issuer(const Grant& grant, const std::string& issuer, const jose::Provider& published) {
+  const nlohmann::json document = cloud::parse_json(published.document);
+  const bool promised = cloud::json_member(document, "authorization_response_iss_parameter_supported") == true;
+  if (grant.issuer ? *grant.issuer == issuer : !promised) return {};
+  return make_error(ErrorCode::unauthenticated, "the parameter \"iss\" of the callback does not name " + issuer);
+}
+
+// Checks that an ID token was issued for this login and this client (OpenID Connect Core 1.0, section 3.1.3.7).
+Result<void> check_recipient(const jose::Claims& claims, const std::string& nonce, const std::string& client_id) {
+  const nlohmann::json all = cloud::parse_json(claims.json);
+  if (cloud::json_text(all, "nonce") != nonce) {
+    return make_error(ErrorCode::unauthenticated, "the nonce of the ID token is not that of this login");
+  }
+  if ((all.contains("azp") || claims.audiences.size() > 1) && cloud::json_text(all, "azp") != client_id) {
+    return make_error(ErrorCode::unauthenticated, "the authorized party of the ID token is not this client");
+  }
+  return {};
+}
+
+class OidcProvider final : public Provider {
+ public:
+  OidcProvider(Ports ports, Client client)
+      : client_(std::move(client)),
+        issuer_(ports.http, ports.clock, ports.log,
+                {.issuer = settings().issuer, .discovery_url = settings().discovery_url, .tls = client_.tls()}) {}
+
+  io::Task<Result<std::string>> authorization_url(LoginState login) override {
+    HANSA_CO_TRY(const auto published, co_await discover());
+    cloud::Query query = client_.authorization_query(login, permits_pkce(*published));
+    query.emplace_back("nonce", login.nonce());
+    co_return with_query(published->authorization_endpoint, query);
+  }
+
+  io::Task<Result<Profile>> identify(LoginState login, Grant grant) override {
+    HANSA_CO_TRY(const auto published, co_await discover());
+    HANSA_CO_CHECK(check_response_issuer(grant, settings().issuer, *published));
+    const std::string verifier = permits_pkce(*published) ? login.code_verifier() : "";
+    HANSA_CO_TRY(const Tokens tokens, co_await client_.redeem(published->token_endpoint, grant.code, verifier));
+    auto claims = co_await verify_id_token(tokens.id_token);
+    if (!claims) co_return std::move(claims).error().with_context("failed to verify the ID token");
+    HANSA_CO_CHECK(check_recipient(*claims, login.nonce(), settings().client_id));
+    if (published->userinfo_endpoint.empty()) co_return read_profile(claims->json, "", settings().mapping);
+    HANSA_CO_TRY(const auto userinfo, co_await client_.get(published->userinfo_endpoint, tokens.access_token));
+    if (!cloud::is_success(userinfo.status)) co_return provider_error("the UserInfo endpoint", userinfo);
+    co_return read_profile(claims->json, userinfo.body, settings().mapping);
+  }
+
+  io::Task<Result<std::string>> end_session_url(std::string return_to) override {
+    HANSA_CO_TRY(const auto published, co_await issuer_.provider());
+    if (published->end_session_endpoint.empty()) co_return std::string();
+    co_return with_query(published->end_session_endpoint,
+                         {{"client_id", settings().client_id}, {"post_logout_redirect_uri", return_to}});
+  }
+
+ private:
+  const ProviderSettings& settings() const { return client_.settings(); }
+
+  io::Task<Result<std::shared_ptr<const jose::Provider>>> discover() {
+    HANSA_CO_TRY(auto published, co_await issuer_.provider());
+    if (published->authorization_endpoint.empty() || published->token_endpoint.empty()) {
+      co_return make_error(ErrorCode::unavailable, "the discovery document lacks the authorization or token endpoint");
+    }
+    co_return published;
+  }
+
+  io::Task<Result<jose::Claims>> verify_id_token(std::string text) {
+    HANSA_CO_TRY(jose::Token token, jose::parse_token(text));
+    const std::vector<std::string> audiences = {settings().client_id};
+    HANSA_CO_CHECK(co_await issuer_.verify(token, audiences));
+    co_return std::move(token.claims);
+  }
+
+  const Client client_;
+  jose::Issuer issuer_;
+};
+
+}  // namespace
+
+std::unique_ptr<Provider> make_oidc_provider(Ports ports, Client client) {
+  return std::make_unique<OidcProvider>(ports, std::move(client));
+}
+
+}  // namespace hansa::openid

@@ -1,0 +1,38 @@
+// Turns what a provider says about a person into a user of the registry. Pure functions.
+#pragma once
+
+#include <cstddef>
+#include <expected>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "openid/refusal.h"
+#include "openid/settings.h"
+
+namespace hansa::openid {
+
+inline constexpr std::size_t max_username_bytes = 256;
+
+struct Profile {
+  std::string name = {};  // The value of the claim for user names. Empty if it is missing or is the email address.
+  std::string email = {};
+  bool email_verified = false;
+  std::vector<std::string> groups = {};
+};
+
+struct User {
+  std::string name;
+  std::vector<std::string> groups;  // Sorted and unique.
+};
+
+// Reads the claims of a verified ID token and the UserInfo response, which takes precedence. `userinfo` is JSON, or
+// empty if the provider has no such endpoint. Fails with ErrorCode::unauthenticated unless both are about the same
+// person (OpenID Connect Core 1.0, section 5.3.2).
+Result<Profile> read_profile(std::string_view id_token_claims, std::string_view userinfo, const ClaimMapping& mapping);
+
+// Chooses the user name: the mapped claim or, without it, the email address, which must be verified.
+std::expected<User, Refusal> user_of(const Profile& profile, const ClaimMapping& mapping);
+
+}  // namespace hansa::openid

@@ -1,0 +1,363 @@
+"""Tests the browser login against a real OpenID provider, and against a stand-in for GitHub Enterprise."""
+import base64
+import concurrent.futures
+import hashlib
+import json
+import pathlib
+import shutil
+import signal
+import tempfile
+import time
+import urllib.parse
+import uuid
+
+import browser
+import cluster_testing as ct
+import hansa_testing as ht
+import openid_provider as op
+import tokens
+
+HTML = {'Accept': 'text/html,*/*;q=0.8'}
+FORGED = {
+    'issuer': {'claims': {'iss': 'https://other.example'}},
+    'audience': {'claims': {'aud': 'other'}},
+    'party': {'claims': {'aud': ['oidc', 'other'], 'azp': 'other'}},
+    'nonce': {'claims': {'nonce': None}},
+    'expiry': {'claims': {'exp': 1}},
+    'subject': {'claims': {'sub': 'other'}},
+    'signature': {'otherKey': True},
+    'unsigned': {'header': {'alg': 'none'}},
+}
+PEOPLE = op.PEOPLE | {name: op.person(name, forged=change) for name, change in FORGED.items()} | {
+    'resigned': op.person('resigned', forged={}),
+    'unverified': op.person('unverified', email_verified=False),
+    'nameless': {},
+    'admin': op.person('admin'),
+    'carol': op.person('carol', roles=['ops']),
+}
+POLICY = {'repositories': {'team/**': {'policies': [{'groups': ['developers', 'sso/ops', 'acme/infra'],
+                                                     'actions': ht.ALL_ACTIONS}]}},
+          'groups': {'developers': {'users': ['resigned@example.org']}},
+          'adminPolicy': {'users': ['admin'], 'actions': ht.ALL_ACTIONS}}
+
+
+def query_of(url):
+    return dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(url).query))
+
+
+def changed(url, **values):
+    """Returns `url` with other query parameters. None removes a parameter."""
+    query = {name: value for name, value in (query_of(url) | values).items() if value is not None}
+    return urllib.parse.urlsplit(url)._replace(query=urllib.parse.urlencode(query)).geturl()
+
+
+class Github(tokens.JsonServer):
+    """The OAuth and REST endpoints of GitHub Enterprise Server. Every login succeeds at once."""
+
+    def __init__(self, tls):
+        super().__init__(tls)
+        self.challenges = {}
+        self.reset()
+
+    def reset(self):
+        self.refusals = {}
+        self.lists = {'emails': [{'email': 'old@example.org', 'primary': False, 'verified': True},
+                                 {'email': 'octo@example.org', 'primary': True, 'verified': True}],
+                      'orgs': [{'login': 'acme'}],
+                      'teams': [{'slug': slug, 'organization': {'login': 'acme'}} for slug in [*range(100), 'infra']]}
+
+    def authorize(self, url):
+        """Returns the callback URL for the authorization URL."""
+        query, code = query_of(url), uuid.uuid4().hex
+        self.challenges[code] = query['code_challenge']
+        return changed(query['redirect_uri'], code=code, state=query['state'])
+
+    def answer(self, request):
+        if request.path == '/login/oauth/access_token':
+            form = dict(urllib.parse.parse_qsl(request.body))
+            digest = base64.urlsafe_b64encode(hashlib.sha256(form['code_verifier'].encode()).digest()).decode()
+            valid = self.challenges.pop(form['code'], None) == digest.rstrip('=') and form['client_secret'] == op.SECRET
+            return 200, {'access_token': 'gho_test'} if valid else {'error': 'bad_verification_code'}
+        if request.headers['Authorization'] != 'Bearer gho_test' or not request.headers['User-Agent']:
+            return 401, {'message': 'Bad credentials'}
+        name = request.path.removeprefix('/api/v3/user/')
+        if name in self.refusals:
+            return self.refusals[name]
+        size, page = int(request.query['per_page'][0]), int(request.query['page'][0])
+        link = [('Link', f'<{self.url}{request.path}?page={page + 1}>; rel="next"')]
+        return 200, self.lists[name][(page - 1) * size:page * size], *(link if self.lists[name][page * size:] else [])
+
+
+class LoginTest(ht.TestCase):
+    """One registry with a provider of each kind."""
+
+    @classmethod
+    def setUpClass(cls):
+        directory = pathlib.Path(tempfile.mkdtemp(prefix='hansa-test-'))
+        cls.addClassCleanup(shutil.rmtree, directory, ignore_errors=True)
+        port, cls.second_port = ht.free_port(), ht.free_port()
+        cls.url, cls.second_url = f'http://localhost:{port}', f'http://localhost:{cls.second_port}'
+        registries = [cls.url, cls.second_url, f'{cls.second_url}/registry']
+        cls.provider = cls.enterClassContext(op.Provider(directory, registries, PEOPLE))
+        certificates = ht.Certificates(directory / 'tls')
+        cls.github = cls.enterClassContext(Github(certificates))
+        (directory / 'key.json').write_text(json.dumps({'keyId': 'client-key', 'key': cls.provider.client_key}))
+        (directory / 'github.json').write_text(json.dumps({'clientID': 'github', 'clientsecret': op.SECRET}))
+        section, by_name = cls.provider.section, {'username': 'preferred_username'}
+        providers = {
+            'oidc': section(name='Corporate SSO'),
+            'post': section('post', claimMapping={'allowUnverifiedEmail': True}),
+            'public': section('public', clientsecret='', claimMapping=by_name, allowLocalUsers=True),
+            'signed': section('signed', clientsecret='', keypath=str(directory / 'key.json')),
+            'google': section('google', claimMapping=by_name),
+            'gitlab': section('gitlab', scopes=['profile'], claimMapping={
+                **by_name, 'groups': 'roles', 'usernamePrefix': 'sso/', 'groupsPrefix': 'sso/'}),
+            'down': section('down', issuer=f'http://127.0.0.1:{ht.free_port()}'),
+            'impostor': section('impostor', issuer='https://other.example',
+                                discoveryurl=f'{cls.provider.issuer}/.well-known/openid-configuration'),
+            'github': {'credentialsFile': str(directory / 'github.json'), 'scopes': ['read:org', 'user'],
+                       'authurl': f'{cls.github.url}/login/oauth/authorize',
+                       'tokenurl': f'{cls.github.url}/login/oauth/access_token',
+                       'certificateAuthorityFile': str(certificates.ca)}}
+        cls.audit = directory / 'audit.log'
+        config = {'http': {'externalUrl': cls.url, 'accessControl': POLICY | {'metrics': {'users': ['admin']}},
+                           'auth': {'openid': {'providers': providers, 'callbackAllowOrigins': ['https://UI.example:443']}}},
+                  'log': {'level': 'debug', 'audit': str(cls.audit)}, 'extensions': {'metrics': {'enable': True}}}
+        cls.registry = cls.enterClassContext(ht.Server(directory, port=port, users={'admin': 'password'}, config=config))
+        cls.registry.push_image('team/app', 'v1', user='admin')
+
+    def setUp(self):
+        super().setUp()
+        self.visitor = op.Visitor()
+        self.github.reset()
+
+    def second_registry(self, url, **more):
+        config = self.provider.config(url)
+        ht.merge(config, more)
+        return self.server(port=self.second_port, config=config)
+
+    def callback(self, name='alice', provider='oidc'):
+        return self.visitor.authorize(self.visitor.start_login(self.url, provider), name)
+
+    def github_callback(self):
+        url = self.visitor.start_login(self.url, 'github')
+        self.assertTrue(url.startswith(f'{self.github.url}/login/oauth/authorize?'), url)
+        return self.github.authorize(url)
+
+    def read_status(self, **headers):
+        return self.visitor.request('GET', f'{self.url}/v2/team/app/tags/list', None, op.UI | headers).status
+
+    def audited(self):
+        return [json.loads(line) for line in self.audit.read_text().splitlines() if 'openid:' in line]
+
+    def assert_logs_in(self, callback, user, may_read):
+        response = self.visitor.request('GET', callback)
+        self.assertEqual(response.status, 201, self.registry.log_warnings())
+        self.assertEqual(urllib.parse.unquote(self.visitor.cookies(self.url)['user'].value), user)
+        self.assertEqual(self.read_status(), 200 if may_read else 403)
+
+    def failures(self, reason):
+        lines = self.registry.request('GET', '/metrics', user='admin').body.decode().splitlines()
+        return sum(float(line.split()[-1]) for line in lines
+                   if line.startswith('hansa_openid_logins_total') and f'outcome="{reason}"' in line)
+
+    def assert_refused(self, url, reason, status=401):
+        before = self.failures(reason)
+        response = self.visitor.request('GET', url)
+        self.assertEqual((response.status, self.failures(reason)), (status, before + 1), self.registry.log_warnings())
+        self.assertIsNone(response.headers['Set-Cookie'])
+
+    def test_a_browser_logs_in_and_out_at_the_provider(self):
+        tags = f'{self.url}/v2/team/app/tags/list'
+        fetch = 'return fetch(arguments[0], {method: arguments[1], headers: arguments[2]})'
+        with browser.Browser() as page:
+            page.open(f'{self.url}/zot/auth/login?provider=oidc&callback_ui=/livez')
+            page.run('document.querySelector("[name=login]").value = "alice"; document.querySelector("#sign-in").click()')
+            page.wait('return location.href === arguments[0]', f'{self.url}/livez', what='the browser returns')
+            self.assertEqual(page.run('return decodeURIComponent(document.cookie)'), 'user=alice@example.org')
+            self.assertEqual(page.run(f'{fetch}.then(r => r.json())', tags, 'GET', op.UI)['tags'], ['v1'])
+
+            page.open(page.run(f'{fetch}.then(r => r.json())', '/zot/auth/logout', 'POST', op.UI)['endSessionUrl'])
+            page.run('document.querySelector("[name=logout]").click()')
+            ht.wait_for(lambda: '"path":"/login"' in self.registry.log(), 60, 'the provider returns the browser')
+            page.open(f'{self.url}/livez')
+            self.assertEqual(page.run(f'{fetch}.then(r => r.status)', tags, 'GET', op.UI), 401)
+            page.open(f'{self.url}/zot/auth/login?provider=oidc')
+            page.wait('return !!document.querySelector("#sign-in")', what='the provider asks for the name again')
+
+    def test_every_kind_of_client_authentication_works(self):
+        for provider, user in (('oidc', 'alice@example.org'), ('post', 'alice@example.org'), ('public', 'alice'),
+                               ('signed', 'alice@example.org')):
+            with self.subTest(provider):
+                self.assert_logs_in(self.callback('alice', provider), user, may_read=True)
+
+    def test_groups_come_from_the_provider_and_from_the_configuration(self):
+        self.assert_logs_in(self.callback('bob'), 'bob@example.org', may_read=False)
+        self.assert_logs_in(self.callback('resigned'), 'resigned@example.org', may_read=True)
+        self.assert_logs_in(self.callback('carol', 'gitlab'), 'sso/carol', may_read=True)
+
+    def test_an_api_key_lets_a_person_push(self):
+        self.visitor.log_in(self.url, 'alice')
+        response = self.visitor.request('POST', f'{self.url}/zot/auth/apikey', '{"label": "laptop"}', op.UI)
+        self.assertEqual(response.status, 201, response.body)
+        self.registry.push_image('team/pushed', 'v1', user=f'alice@example.org:{json.loads(response.body)["apiKey"]}')
+
+    def test_a_name_must_be_verified_and_not_that_of_a_local_user(self):
+        self.assert_refused(self.callback('unverified'), 'unverified_email')
+        self.assert_refused(self.callback('nameless'), 'no_username')
+        self.assert_refused(self.callback('admin', 'google'), 'name_taken')
+        self.assert_logs_in(self.callback('admin', 'gitlab'), 'sso/admin', may_read=False)
+        self.assert_logs_in(self.callback('admin', 'public'), 'admin', may_read=True)
+        self.assert_logs_in(self.callback('unverified', 'post'), 'unverified@example.org', may_read=False)
+
+    def test_a_login_returns_only_to_permitted_places(self):
+        for wanted in ('/image/a?b=c&d#e', f'{self.url}/home', 'https://ui.example/home'):
+            self.assertEqual(self.visitor.log_in(self.url, 'bob', callback_ui=wanted).headers['Location'], wanted)
+        for wanted in ('https://other.example/', '//other.example', '/\\other.example', 'http://ui.example/'):
+            self.assertEqual(self.visitor.log_in(self.url, 'bob', callback_ui=wanted).headers['Location'], '/')
+
+    def test_a_callback_works_only_in_the_browser_that_began_the_login(self):
+        other = op.Visitor()
+        foreign = other.authorize(other.start_login(self.url), 'bob')
+        self.assert_refused(foreign, 'expired')
+        own = self.callback()
+        self.assert_refused(foreign, 'expired')
+        self.assert_refused(changed(own, state=None), 'expired')
+        # PKCE binds the code to the other browser's login.
+        self.assert_refused(changed(own, code=query_of(foreign)['code']), 'rejected')
+        self.assert_logs_in(own, 'alice@example.org', may_read=True)
+
+    def test_a_callback_cannot_be_replayed(self):
+        callback = self.callback()
+        cookie = self.visitor.cookies(self.url)['statecookie']
+        self.assertEqual((cookie['httponly'], cookie['samesite']), (True, 'Lax'))
+        self.assert_logs_in(callback, 'alice@example.org', may_read=True)
+        self.assert_refused(callback, 'expired')
+        self.visitor.cookies(self.url)['statecookie'] = cookie
+        self.assert_refused(callback, 'rejected')
+
+    def test_a_code_is_not_sent_to_another_provider(self):
+        callback = self.callback()
+        self.assert_refused(callback.replace('/callback/oidc', '/callback/github'), 'expired')
+        self.assert_refused(changed(callback, iss='https://other.example'), 'rejected')
+        self.assert_refused(changed(callback, iss=None), 'rejected')
+        self.assert_logs_in(callback, 'alice@example.org', may_read=True)
+
+    def test_an_id_token_must_be_for_this_login(self):
+        for name in FORGED:
+            with self.subTest(name):
+                self.assert_refused(self.callback(name), 'rejected')
+        other_nonce = changed(self.visitor.start_login(self.url), nonce='other')
+        self.assert_refused(self.visitor.authorize(other_nonce, 'alice'), 'rejected')
+
+    def test_another_site_cannot_use_the_session(self):
+        self.visitor.log_in(self.url, 'alice')
+        foreign = {'Origin': 'https://other.example', 'Sec-Fetch-Site': 'cross-site'}
+        for method, path in (('GET', '/v2/team/app/tags/list'), ('DELETE', '/v2/team/app/manifests/v1'),
+                             ('POST', '/zot/auth/apikey')):
+            for headers in (foreign, foreign | op.UI, {}):
+                self.assertIn(self.visitor.request(method, self.url + path, '{}', headers).status, (401, 403), path)
+        self.visitor.request('POST', f'{self.url}/zot/auth/logout', None, foreign)
+        self.assertEqual(self.read_status(), 200)
+
+    def test_an_unusable_provider_cannot_begin_a_login(self):
+        for provider in ('down', 'impostor'):
+            self.assert_refused(f'{self.url}/zot/auth/login?provider={provider}', 'provider_unavailable', 503)
+        self.assert_refused(f'{self.url}/zot/auth/login?provider=other', 'unknown_provider', 400)
+        self.assert_refused(f'{self.url}/zot/auth/callback/other?code=1', 'unknown_provider', 400)
+
+    def test_a_frozen_provider_fails_only_its_own_logins(self):
+        self.visitor.log_in(self.url, 'alice')
+        waiting = op.Visitor()
+        callback = waiting.authorize(waiting.start_login(self.url), 'bob')
+        ct.freeze(self.provider.process.pid)
+        self.addCleanup(self.provider.process.send_signal, signal.SIGCONT)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            began = time.monotonic()
+            login = pool.submit(lambda: (waiting.request('GET', callback).status, time.monotonic() - began))
+            self.assertEqual(self.read_status(), 200)
+            self.assert_logs_in(self.github_callback(), 'octo@example.org', may_read=True)
+            status, seconds = login.result()
+        self.assertEqual(status, 503)
+        self.assertLess(seconds, 14)  # The limit is 4 s. Without it, the HTTP client would wait for 15 s.
+
+    def test_logins_are_audited_and_no_log_has_a_secret(self):
+        first = len(self.audited())
+        self.assert_refused(self.callback('admin', 'google'), 'name_taken')
+        callback = self.callback('bob')
+        secrets = [query_of(callback)['code'], self.visitor.cookies(self.url)['statecookie'].value, op.SECRET]
+        self.visitor.request('GET', callback)
+        ht.wait_for(lambda: len(self.audited()) >= first + 2, 30, 'both logins are audited')
+        refused, accepted = self.audited()[-2:]
+        self.assertLessEqual({'login_failed', 'admin', 'openid:google name_taken'}, set(refused.values()))
+        self.assertLessEqual({'session_started', 'bob@example.org', 'openid:oidc'}, set(accepted.values()))
+        marker = f'/{uuid.uuid4().hex}'
+        self.registry.request('GET', marker)
+        ht.wait_for(lambda: marker in self.registry.log(), 30, 'the log is complete')
+        for secret in [*secrets, self.visitor.cookies(self.url)['session'].value]:
+            self.assertNotIn(secret, self.registry.log() + self.audit.read_text())
+
+    def test_github_supplies_the_primary_address_organizations_and_all_teams(self):
+        self.assert_logs_in(self.github_callback(), 'octo@example.org', may_read=True)
+        self.assertEqual(json.loads(self.visitor.request('POST', f'{self.url}/zot/auth/logout', None, op.UI).body), {})
+        self.github.lists['orgs'] = [{'login': 'developers'}]
+        self.github.refusals['teams'] = 403, {'message': 'Resource not accessible'}
+        self.assert_logs_in(self.github_callback(), 'octo@example.org', may_read=True)
+        self.github.refusals['orgs'] = self.github.refusals['teams']
+        self.assert_logs_in(self.github_callback(), 'octo@example.org', may_read=False)
+
+    def test_github_logins_fail_without_complete_answers(self):
+        self.assert_refused(changed(self.github_callback(), code='wrong'), 'rejected')
+        self.github.lists['emails'][1]['verified'] = False
+        self.assert_refused(self.github_callback(), 'unverified_email')
+        self.github.refusals['orgs'] = 403, {'message': 'API rate limit exceeded'}, ('X-RateLimit-Remaining', '0')
+        self.assert_refused(self.github_callback(), 'provider_unavailable', 503)
+
+    def test_a_browser_is_told_in_text_why_its_login_failed(self):
+        response = self.visitor.log_in(self.url, None, headers=HTML)
+        self.assertEqual((response.status, response.headers['WWW-Authenticate']), (403, None))
+        self.assertIn(b'Login failed: the login was cancelled', response.body)
+
+    def test_the_login_page_is_told_why_a_login_failed_also_under_a_path_prefix(self):
+        url = f'{self.second_url}/registry'
+        self.second_registry(url, extensions={'search': {'enable': True}, 'ui': {'enable': True}})
+        response = self.visitor.log_in(url, None, headers=HTML, callback_ui='/home')
+        self.assertEqual((response.status, response.location),
+                         (303, f'{url}/login?error=denied&provider=oidc&callback_ui=%2Fhome'))
+        self.assertEqual(self.visitor.log_in(url, 'bob', headers=HTML, callback_ui='/home').location, f'{url}/home')
+
+    def test_a_changed_credentials_file_applies_without_a_restart(self):
+        file = self.directory / 'credentials.yaml'
+        file.write_text('clientid: oidc\nclientsecret: outdated\n')
+        self.second_registry(self.second_url, http={'auth': {'openid': {'providers': {'oidc': {
+            'credentialsFile': str(file), 'clientid': '', 'clientsecret': ''}}}}})
+        self.assertEqual(self.visitor.log_in(self.second_url, 'bob').status, 401)
+        file.write_text(f'clientid: oidc\nclientsecret: "{op.SECRET}"\n')
+        ht.wait_for(lambda: self.visitor.log_in(self.second_url, 'bob').status == 201, 60, 'the new secret is used')
+
+
+class ConfigurationTest(ht.TestCase):
+    def verify(self, openid, **http):
+        file = self.directory / 'config.json'
+        file.write_text(json.dumps({'storage': {'rootDirectory': str(self.directory)},
+                                    'http': {'auth': {'openid': openid}, **http}}))
+        done = ht.run(ht.BINARY, 'verify', file, check=False)
+        return done.returncode, done.stdout + done.stderr
+
+    def test_every_mistake_is_named(self):
+        status, output = self.verify({'callbackAllowOrigins': ['ui.example'], 'providers': {
+            'oidc': {'claimMapping': {'usernamePrefix': 'sso:'}},
+            'github': {'clientid': 'a', 'authurl': 'https://git.example/authorize'},
+            'a/b': {'clientid': 'a', 'issuer': 'sso.example'}}})
+        self.assertEqual(status, 1)
+        for key in ('callbackAllowOrigins', 'oidc.issuer', 'oidc.clientid', 'oidc.claimMapping.usernamePrefix',
+                    'github.tokenurl', 'providers.a/b', 'a/b.issuer'):
+            self.assertRegex(output, key + r'\W+(is|must)')
+
+    def test_risky_settings_cause_warnings(self):
+        status, output = self.verify({'providers': {
+            'oidc': {'clientid': 'a', 'issuer': 'https://sso.example', 'claimMapping': {'username': 'name'}},
+            'github': {'clientid': 'a'}}}, address='0.0.0.0')
+        self.assertEqual(status, 0, output)
+        for key in ('http.accessControl', 'http.externalUrl', 'oidc.claimMapping.usernamePrefix'):
+            self.assertIn(key, output)
