@@ -15,7 +15,7 @@ namespace {
 std::optional<api::search::ServerInfo::Logins> logins_of(const config::Http& http) {
   if (!http.auth.has_methods()) return std::nullopt;
   api::search::ServerInfo::Logins logins;
-  logins.passwords = !http.auth.htpasswd.empty();
+  logins.passwords = !http.auth.htpasswd.empty() || http.auth.ldap.has_value();
   logins.api_keys = http.auth.api_keys;
   if (http.auth.bearer.accepts_tokens()) logins.bearer = {http.auth.bearer.realm, http.auth.bearer.service};
   for (const auto& provider : http.auth.openid.providers) logins.openid_providers[provider.key] = provider.name;
