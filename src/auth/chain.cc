@@ -91,11 +91,13 @@ class Chain::Methods {
     co_return co_await settings.certificates->authenticate(credentials);
   }
 
-  // The web interface sends a password once, and its cookie from then on.
+  // The web interface sends a password once, to /v2/, and its cookie from then on. A browser that has cached a password
+  // sends it with every request, and those must not start a session each.
   io::Task<Result<Admission>> admit_with_session(const Credentials& credentials, Login login) {
     Admission admission = admit(settings, credentials, std::move(login));
     const Method method = admission.login.identity.method;
-    if (credentials.from_ui && settings.sessions && (method == Method::htpasswd || method == Method::ldap)) {
+    const bool is_login = credentials.from_ui && credentials.target.kind == Target::Kind::ping;
+    if (is_login && settings.sessions && (method == Method::htpasswd || method == Method::ldap)) {
       HANSA_CO_TRY(admission.set_cookies, co_await settings.sessions->start(admission.login, credentials));
     }
     co_return admission;

@@ -142,11 +142,16 @@ TEST_F(ChainTest, OnlyAPasswordFromTheWebInterfaceStartsASession) {
   apply();
   const auto cookies = [this](Credentials credentials, bool from_ui) {
     credentials.from_ui = from_ui;
+    credentials.target.kind = Target::Kind::ping;
     return admit(credentials).value().set_cookies;
   };
   EXPECT_EQ(cookies(basic("alice:secret"), true), std::vector<std::string>{"session=of-alice"});
   EXPECT_TRUE(cookies(basic("alice:secret"), false).empty());
   EXPECT_TRUE(cookies(basic("alice:zak_1"), true).empty());
+  Credentials poll = basic("alice:secret");
+  poll.from_ui = true;
+  poll.target = {};
+  EXPECT_TRUE(admit(poll).value().set_cookies.empty());
 }
 
 TEST_F(ChainTest, MethodNarrowsOrReplacesThePolicy) {
