@@ -1,4 +1,4 @@
-// The pure function of issuer.h that reads a discovery document.
+// The pure functions of issuer.h.
 #include <optional>
 #include <utility>
 
@@ -9,6 +9,12 @@
 #include "jose/json.h"
 
 namespace hansa::jose {
+
+bool IssuerOptions::is_named_by(const Claims& claims) const {
+  // Google documents both spellings for its tokens.
+  return !check_token_issuer || claims.issuer == issuer ||
+         (issuer == "https://accounts.google.com" && claims.issuer == "accounts.google.com");
+}
 
 std::string discovery_url(const IssuerOptions& options) {
   if (!options.discovery_url.empty()) return options.discovery_url;

@@ -42,12 +42,6 @@ Result<void> verify_with(const Provider& provider, const Token& token) {
 
 }  // namespace
 
-bool IssuerOptions::is_named_by(const Claims& claims) const {
-  // Google documents both spellings for its tokens.
-  return !check_token_issuer || claims.issuer == issuer ||
-         (issuer == "https://accounts.google.com" && claims.issuer == "accounts.google.com");
-}
-
 Issuer::Issuer(io::HttpClient& http, io::Clock& clock, Logger& log, IssuerOptions options)
     : http_(http),
       clock_(clock),

@@ -90,6 +90,13 @@ std::shared_ptr<const api::TokenEndpoint> BearerLogin::make_endpoint(const confi
   for (const bearer::WorkloadSettings& workload : wanted.workloads) {
     rules.workload_tokens.push_back({bearer::issuer_options(workload), workload.audiences});
   }
+  for (const auto& provider : config.openid.providers) {
+    if (provider.issuer.empty()) continue;
+    // A client id in a file is not known here, so no token of that issuer is forwarded.
+    const auto audiences =
+        provider.credentials_file.empty() ? std::vector{provider.client_id} : std::vector<std::string>();
+    rules.browser_tokens.push_back({{.issuer = provider.issuer}, audiences});
+  }
   rules.is_local_user = [&users = ports_.users](const std::string& user) {
     return users.password_fingerprint(user).has_value();
   };

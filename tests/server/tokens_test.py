@@ -2,6 +2,7 @@
 import contextlib
 import hmac
 import json
+import os
 import pathlib
 import tempfile
 import time
@@ -193,6 +194,7 @@ class WithWorkloads(SharedRegistry):
     """A cluster and a CI system log in directly. Other users get their tokens from an older token server."""
 
     BUILDER = 'system:serviceaccount:ci:builder'
+    SSO = 'https://sso.invalid'
 
     @classmethod
     def start(cls, stack, directory):
@@ -218,8 +220,14 @@ class WithWorkloads(SharedRegistry):
             'ci/**': {'policies': [{'groups': ['k8s-ci'], 'users': ['alice'], 'actions': ALL_ACTIONS}]},
             'release': {'policies': [{'users': [f'{cls.ci.url}/repo:acme/app'], 'actions': ALL_ACTIONS,
                                       'conditions': [on_main]}]}}}
-        cls.registry = stack.enter_context(ht.Server(directory, port=port, users={'alice': 'local'}, config={
-            'http': {'auth': {'bearer': settings, 'apikey': True}, 'accessControl': policy}} | mt.METRICS))
+        browser = {'providers': {'oidc': {'issuer': cls.SSO, 'clientid': 'ui', 'clientsecret': 'secret', 'scopes': ['email']}}}
+        config = {'http': {'auth': {'bearer': settings, 'apikey': True, 'openid': browser}, 'accessControl': policy}}
+        # The system trusts the authority of all issuers, but an issuer's own authority replaces the system's.
+        cls.registry = stack.enter_context(ht.Server(directory, port=port, users={'alice': 'local'}, config=config | mt.METRICS,
+                                                     run_as={'env': dict(os.environ, SSL_CERT_FILE=str(tls.ca))}))
+        for issuer in (cls.cluster, cls.ci, cls.rotating):
+            ht.wait_for(lambda: cls.registry.request('GET', '/v2/', headers=bearer(issuer.token('job'))).status != 503,
+                        SECONDS, 'the keys are fetched')
 
     def pod_token(self, namespace='ci', **claims):
         return self.cluster.token(self.BUILDER, **{'kubernetes.io': {'namespace': namespace}}, **claims)
@@ -272,12 +280,14 @@ class WithWorkloads(SharedRegistry):
         self.assertEqual(self.get('/v2/', self.rotating.token('another job')).status, 200)
 
     def test_a_dead_issuer_fails_only_its_own_logins(self):
+        start = time.monotonic()
         with ThreadPoolExecutor(8) as pool:
             waiting = [pool.submit(self.get, '/v2/', self.dead.token(f'job {number}')) for number in range(8)]
             ht.wait_for(lambda: self.dead.requests, SECONDS, 'the issuer is asked')
             self.assertEqual(self.get('/v2/', self.pod_token()).status, 200)
             answers = [future.result() for future in waiting]
         self.assertEqual({answer.status for answer in answers}, {503})
+        self.assertLess(time.monotonic() - start, 25, 'the logins must not wait one after another')
         self.assertNotIn(self.dead.url, answers[0].body.decode())
         metrics = self.registry.request('GET', '/metrics').body.decode()
         self.assertRegex(metrics, r'hansa_bearer_tokens_total{outcome="unavailable"} [1-9]')
@@ -311,6 +321,10 @@ class WithWorkloads(SharedRegistry):
         self.assertEqual(self.registry.request('DELETE', f'/zot/auth/apikey?id={key["uuid"]}', user='alice').status, 200)
         self.assert_invalid(by_key)
 
+    def test_a_workload_cannot_create_a_key_that_outlives_its_token(self):
+        answer = self.registry.request('POST', '/zot/auth/apikey', json.dumps({'label': 'test'}), bearer(self.pod_token()))
+        self.assertEqual(answer.status, 403)
+
     def test_other_users_are_forwarded_without_cookies(self):
         answer = self.exchange('bob:legacy', 'repository:old:push', headers={'Cookie': 'session=secret'})
         self.assertEqual(self.push_status('old', json.loads(answer.body)['token']), 202)
@@ -332,6 +346,7 @@ class WithWorkloads(SharedRegistry):
         before = len(self.legacy.requests)
         for answer in (self.exchange('alice:mistyped'), self.exchange(f'bob:{key}'), self.exchange(f'{key}:x'),
                        self.exchange(f'bob:{own_token}'), self.exchange(f'bob:{self.pod_token(exp=1)}'),
+                       self.post(id_token=self.pod_token(iss=self.SSO, aud='ui')),
                        self.post(refresh_token=key), self.post(subject_token=self.pod_token())):
             self.assertEqual((answer.status, answer.headers['WWW-Authenticate']), (401, f'Basic realm="{self.realm}"'))
         as_json = self.registry.request('POST', '/zot/auth/token', json.dumps({'password': key}),
