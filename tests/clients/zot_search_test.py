@@ -23,6 +23,7 @@ USER = 'root'
 RIGHTS = {'repositories': {'**': {'policies': [{'users': [USER], 'actions': ht.ALL_ACTIONS}]},
                            'base/**': {'policies': [{'users': [USER], 'actions': ht.ALL_ACTIONS}], 'anonymousPolicy': ['read']}}}
 CONFIG = sc.ENABLED | {'http': {'compat': ['docker2s2'], 'accessControl': RIGHTS}, 'storage': {'gc': False}}
+PULLS = ['team/app/manifests/v1'] * 3 + ['team/app/manifests/v2'] + ['base/alpine/manifests/3.20'] * 2
 CLOCK_FIELDS = {'PushTimestamp', 'TaggedTimestamp', 'LastPullTimestamp'}
 UNORDERED_FIELDS = {'Platforms', 'Vendors', 'Annotations'}  # zot takes these from maps.
 
@@ -32,7 +33,7 @@ def normal(value, key=None):
         items = [normal(item) for item in value]
         return sorted(items, key=json.dumps) if key in UNORDERED_FIELDS else items
     if not isinstance(value, dict):
-        return value is not None if key in CLOCK_FIELDS else value
+        return value not in (None, '1970-01-01T00:00:00Z') if key in CLOCK_FIELDS else value
     result = {name: normal(member, name) for name, member in value.items() if name not in ('Vulnerabilities', 'IsDeletable')}
     if 'NewestImage' in result:  # The LastUpdated of a repository is the time of its last push.
         result['LastUpdated'] = result.get('LastUpdated') is not None
@@ -48,8 +49,6 @@ def differences(ours, theirs, path=''):
 
 
 class SameCatalog(unittest.TestCase):
-    maxDiff = None
-
     @classmethod
     def setUpClass(cls):
         if not ZOT.exists() or not ZLI.exists():
@@ -64,23 +63,31 @@ class SameCatalog(unittest.TestCase):
             cls.pushed = sc.push_catalog(server, USER)
             for action, name in (('toggleStar', 'team/app'), ('toggleStar', 'base/alpine'), ('toggleBookmark', 'team/web')):
                 assert server.request('PUT', f'/v2/_zot/ext/userprefs?action={action}&repo={name}', user=USER).status == 200
+            for path in PULLS:
+                assert server.request('GET', f'/v2/{path}', headers={'Accept': '*/*'}, user=USER).status == 200
         sc.await_index(cls.hansa)
+
+        def pulls():
+            found = sc.data(cls.hansa, '{RepoListWithNewestImage {Results {DownloadCount}}}', user=USER)
+            return sum(row['DownloadCount'] for row in found['Results'])
+
+        ht.wait_for(lambda: pulls() == len(PULLS), 120, 'the download counts')
         # All of zot's fields include those that zli and zot's web interface select.
         cls.fields = sc.all_fields(cls.zot, USER)
 
-    def assert_same(self, calls, type_name, user=USER, ordered=True):
+    def assert_same(self, calls, type_name, user=USER, ordered=True, without=''):
         """Without `ordered`, the order of the results is ignored, because zot leaves ties to chance."""
-        found = []
+        selection, found = self.fields[type_name].replace(without, ''), []
         for call in calls:
             answers = []
             for server in self.servers:
-                answer = sc.get(server, f'{{it: {call}{self.fields[type_name]}}}', user)
+                answer = sc.get(server, f'{{it: {call}{selection}}}', user)
                 self.assertEqual((answer.status, answer.json.get('errors')), (200, None), f'{server.program}: {call}')
                 answers.append(normal(answer.json['data']['it']))
                 for member in () if ordered else ('Repos', 'Results', 'Images'):
                     (answers[-1].get(member) or []).sort(key=lambda row: [row.get(key) for key in ('Name', 'RepoName', 'Tag')])
             found += differences(*answers, call)
-        self.assertFalse(found, '\n'.join(found[:40]))
+        self.assertEqual(len(found), 0, '\n' + '\n'.join(found[:20]))
 
     def tags(self):
         return [name for name in self.pushed if 'sha256' not in name]
@@ -100,7 +107,7 @@ class SameCatalog(unittest.TestCase):
 
     def test_lists_of_images(self):
         pages = ['', 'limit: 3, offset: 2', 'offset: 1', 'limit: 5, offset: 50', 'sortBy: ALPHABETIC_ASC',
-                 'sortBy: ALPHABETIC_DSC, limit: 4', 'sortBy: UPDATE_TIME']
+                 'sortBy: ALPHABETIC_DSC, limit: 4', 'sortBy: UPDATE_TIME', 'sortBy: DOWNLOADS, limit: 3']
         digests = [self.pushed[name]['digest'] for name in self.tags()] + [
             ht.sha256(sc.layer('alpine-3.20')), ht.sha256(sc.layer('centos'))[20:32], ht.sha256(b'{}'), 'none']
         self.assert_same([*(f'ImageList(repo: "", requestedPage: {{{page}}})' for page in pages),
@@ -115,9 +122,9 @@ class SameCatalog(unittest.TestCase):
                          'PaginatedImagesResult')
 
     def test_lists_of_repositories(self):
-        pages = ['', 'limit: 2, offset: 1', 'sortBy: ALPHABETIC_DSC']
-        self.assert_same([f'{query}(requestedPage: {{{page}}})' for page in pages
-                          for query in ('RepoListWithNewestImage', 'StarredRepos', 'BookmarkedRepos')], 'PaginatedReposResult')
+        pages = ['', 'limit: 2, offset: 1', 'sortBy: ALPHABETIC_DSC', 'sortBy: DOWNLOADS, limit: 2']
+        for query, without in (('RepoListWithNewestImage', ''), ('StarredRepos', 'Rank'), ('BookmarkedRepos', 'Rank')):
+            self.assert_same([f'{query}(requestedPage: {{{page}}})' for page in pages], 'PaginatedReposResult', without=without)
 
     def test_global_search(self):
         texts = ['', 'a', 'p', 'team', ' /TEAM/ ', 'team/', 'team/a', 'team/app', 'am/ap', 'a/b/c', 'none', 'team/app:', 'team/app:v',

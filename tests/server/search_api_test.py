@@ -111,12 +111,14 @@ class Queries(unittest.TestCase):
 
     def test_orders_and_pages(self):
         for page, tags in {'': 'RC2 v1 v2', 'sortBy: ALPHABETIC_DSC': 'v2 v1 RC2', 'sortBy: UPDATE_TIME': 'v2 RC2 v1',
-                           'limit: 1, offset: 1': 'v1', 'limit: 1, sortBy: SIZE': 'v2', 'limit: 5, offset: 3': '',
-                           'offset: 1': ''}.items():
+                           'limit: 1, offset: 1': 'v1', 'limit: 5, offset: 3': '', 'offset: 1': ''}.items():
             found = self.data(f'ImageList(repo: "team/app", requestedPage: {{{page}}}) '
                               '{Page {TotalCount ItemCount} Results {Tag}}')
             self.assertEqual([row['Tag'] for row in found['Results']], tags.split(), page)
             self.assertEqual(found['Page'], {'TotalCount': 3, 'ItemCount': len(tags.split())})
+        for query in ('ImageList(repo: "", ', 'RepoListWithNewestImage('):
+            sizes = [int(row['Size']) for row in self.data(query + 'requestedPage: {sortBy: SIZE}) {Results {Size}}')['Results']]
+            self.assertEqual(sizes, sorted(sizes, reverse=True))
         self.assertEqual(self.images('Tags(repo: "team/app", query: "2")'), ['team/app:v2', 'team/app:RC2'])
 
     def test_base_and_derived_images(self):
