@@ -44,7 +44,7 @@ class AccountsTest : public ::testing::Test {
     return {.user = "ann", .groups = {}, .method = method, .credential = std::move(credential)};
   }
   static auth::Identity ann_with(const CreatedKey& key) { return ann_with(auth::Method::api_key, key.record.id); }
-  void keep_house() {
+  void run_housekeeping() {
     Housekeeping housekeeping(accounts, *fixture.store, fixture.log, auth::Audit());
     ASSERT_TRUE(run(housekeeping.run_once()));
     fixture.world.run_for(minutes(1));  // The lease of the task ends.
@@ -76,14 +76,14 @@ TEST_F(AccountsTest, SessionsAndKeysExpireAndAreRemovedLater) {
   EXPECT_TRUE(find(key));
   fixture.clock.jump_wall(hours(1));
   EXPECT_FALSE(find(key));
-  keep_house();
+  run_housekeeping();
   EXPECT_EQ(stored(keys::session_prefix), 0U);
   EXPECT_EQ(stored(keys::api_key_prefix), 1U);
   fixture.clock.jump_wall(expired_key_retention);
-  keep_house();
+  run_housekeeping();
   EXPECT_EQ(stored("account/key") + stored("account/user/"), 0U);
   const meta::Revision idle = revision();
-  keep_house();
+  run_housekeeping();
   EXPECT_EQ(revision(), idle);
 }
 
@@ -164,13 +164,13 @@ TEST_F(AccountsTest, UsesAreStoredInBatchesAndRestoreNoRevokedKey) {
 
 TEST_F(AccountsTest, ASigningKeyRotatesWhenDueAndVerifiesForAWhileAfterwards) {
   StoredSigningKeys& signing = accounts.signing_keys();
-  keep_house();
+  run_housekeeping();
   const auth::SigningKey old = run(signing.current()).value();
   fixture.clock.jump_wall(signing_key_lifetime - hours(1));
-  keep_house();
+  run_housekeeping();
   EXPECT_EQ(run(signing.current()).value().id, old.id);
   fixture.clock.jump_wall(hours(1));
-  keep_house();
+  run_housekeeping();
   EXPECT_NE(run(signing.current()).value().secret, old.secret);
   EXPECT_EQ(run(signing.find(old.id)).value().value().secret, old.secret);
   fixture.clock.jump_wall(retired_key_lifetime);
