@@ -20,12 +20,6 @@ io::Task<auth::Verdict> SessionLogin::by_id(std::string id, std::string client) 
 
 io::Task<Result<std::vector<std::string>>> SessionLogin::start(const auth::Login& login,
                                                                const auth::Credentials& credentials) {
-  // A client that sends its password along with its cookie must not cause a commit with each request. The ping is where
-  // people log in, so it always starts a new session.
-  if (credentials.target.kind != auth::Target::Kind::ping) {
-    HANSA_CO_TRY(const auto existing, co_await authenticate(credentials));
-    if (existing && existing->identity.user == login.identity.user) co_return std::vector<std::string>();
-  }
   const bool from_ldap = login.identity.method == auth::Method::ldap;
   accounts::Login proven{.user = login.identity.user,
                          .groups = login.identity.groups,
