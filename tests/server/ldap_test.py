@@ -76,6 +76,23 @@ class Logins(ht.TestCase):
     def test_subtree_search_finds_nested_entries(self):
         self.assertEqual(status(self.registry_with('subtree', subtreeSearch=True), 'nested:x'), 200)
 
+    def test_api_key_follows_its_owners_entry(self):
+        self.ldap.modify(slapd.person('leaver', 'x'))
+        options = registry_options(self.ldap.config())
+        options['config']['http']['auth']['apikey'] = True
+        server = self.server(**options)
+        keys = {}
+        for user in [ALICE, 'LEAVER:x']:
+            created = server.request('POST', '/zot/auth/apikey', '{"label": "ci"}', {'Content-Type': 'application/json'},
+                                     user)
+            keys[user] = json.loads(created.body)['apiKey']
+        self.assertEqual(status(server, f"leaver:{keys['LEAVER:x']}"), 200)
+        self.ldap.modify(f'dn: cn=leaver,{slapd.PEOPLE}\nchangetype: delete\n')
+        server.stop()  # A node remembers the directory's answers for some time.
+        server.start()
+        self.assertEqual(status(server, f'alice:{keys[ALICE]}', 'dev/app'), ALLOWED)
+        self.assertEqual(status(server, f"leaver:{keys['LEAVER:x']}"), 401)
+
     def test_tls_verifies_the_server(self):
         stranger = ht.Certificates(self.directory / 'stranger').ca
         for mode, keys in {'ldaps': {'insecure': False, 'port': self.ldap.tls_port},
