@@ -58,6 +58,7 @@ class Logins(ht.TestCase):
                 self.assertEqual((response.status, response.body), (401, expected))
 
     def test_filter_characters_in_a_name_are_literal(self):
+        self.ldap.modify(slapd.person('odd(1)', 'x'))  # An asterisk that is not escaped would find both entries.
         self.assertEqual(status(self.registry, 'odd(*):odd-password'), 200)
         for name in ['*', 'ali*', 'alice)(uid=*', 'alice)', '\\61lice', 'alice\0']:
             self.assertEqual(status(self.registry, f'{name}:alice-password'), 401, name)
