@@ -283,6 +283,22 @@ class Users(ht.TestCase):
         server.config_file.write_text(json.dumps(server.config))
         ht.wait_for(lambda: logins() == {'auth': {'htpasswd': {}, 'allowAnonymousAccess': True}}, 60, 'the reload')
 
+    def test_mgmt_names_the_login_methods_and_nothing_else_about_them(self):
+        ldap, client = self.directory / 'ldap.json', self.directory / 'client.json'
+        ldap.write_text(json.dumps({'bindDN': 'cn=hansa,dc=example', 'bindPassword': 'secret'}))
+        client.write_text(json.dumps({'clientid': 'hansa', 'clientsecret': 'secret'}))
+        service = {'realm': 'https://127.0.0.1:1/token', 'service': 'registry'}
+        auth = {'ldap': {'address': '127.0.0.1', 'port': 1, 'baseDN': 'dc=example', 'userAttribute': 'uid',
+                         'credentialsFile': str(ldap)},
+                'bearer': service | {'cert': str(ht.Certificates(self.directory).cert)},
+                'openid': {'providers': {'github': {'credentialsFile': str(client)},
+                                         'oidc': {'name': 'Staff', 'issuer': 'https://127.0.0.1:1', 'scopes': ['openid'],
+                                                  'credentialsFile': str(client)}}}}
+        server = self.server(config=sc.ENABLED | {'http': {'auth': auth, 'externalUrl': 'https://registry.example'}})
+        self.assertEqual(json.loads(server.request('GET', MGMT).body)['http'],
+                         {'auth': {'htpasswd': {}, 'apikey': True, 'bearer': service,
+                                   'openid': {'providers': {'github': {}, 'oidc': {'name': 'Staff'}}}}})
+
     def test_only_enabled_endpoints_are_served(self):
         for name, extensions, endpoints in (('none', {}, []), ('search', {'search': {}}, [sc.PATH, MGMT])):
             server = self.server(name, config={'extensions': extensions})
