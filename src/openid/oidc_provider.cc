@@ -1,8 +1,11 @@
 #include <algorithm>
+#include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "cloud/json_fields.h"
+#include "io/wait.h"
 #include "jose/issuer.h"
 #include "jose/token.h"
 #include "openid/provider.h"
@@ -53,10 +56,10 @@ class OidcProvider final : public Provider {
   }
 
   io::Task<Result<Profile>> identify(LoginState login, Grant grant) override {
-    HANSA_CO_TRY(const auto published, co_await discover());
-    HANSA_CO_CHECK(check_response_issuer(grant, settings().issuer, *published));
-    const std::string verifier = permits_pkce(*published) ? login.code_verifier() : "";
-    HANSA_CO_TRY(const Tokens tokens, co_await client_.redeem(published->token_endpoint, grant.code, verifier));
+    // Discovery falls back to its cache if the provider is dead, and that wait must not add to the next one.
+    auto redeemed = co_await io::with_deadline(provider_timeout, redeem(login, grant));
+    if (!redeemed) co_return std::move(redeemed).error().with_context("failed to redeem the code");
+    const auto& [published, tokens] = *redeemed;
     auto claims = co_await verify_id_token(tokens.id_token);
     if (!claims) co_return std::move(claims).error().with_context("failed to verify the ID token");
     HANSA_CO_CHECK(check_recipient(*claims, login.nonce(), settings().client_id));
@@ -74,6 +77,11 @@ class OidcProvider final : public Provider {
   }
 
  private:
+  struct Redeemed {
+    std::shared_ptr<const jose::Provider> published;
+    Tokens tokens;
+  };
+
   const ProviderSettings& settings() const { return client_.settings(); }
 
   io::Task<Result<std::shared_ptr<const jose::Provider>>> discover() {
@@ -82,6 +90,14 @@ class OidcProvider final : public Provider {
       co_return make_error(ErrorCode::unavailable, "the discovery document lacks the authorization or token endpoint");
     }
     co_return published;
+  }
+
+  io::Task<Result<Redeemed>> redeem(const LoginState& login, const Grant& grant) {
+    HANSA_CO_TRY(auto published, co_await discover());
+    HANSA_CO_CHECK(check_response_issuer(grant, settings().issuer, *published));
+    const std::string verifier = permits_pkce(*published) ? login.code_verifier() : "";
+    HANSA_CO_TRY(Tokens tokens, co_await client_.redeem(published->token_endpoint, grant.code, verifier));
+    co_return Redeemed{std::move(published), std::move(tokens)};
   }
 
   io::Task<Result<jose::Claims>> verify_id_token(std::string text) {

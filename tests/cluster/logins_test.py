@@ -96,7 +96,7 @@ class Logins:
 
     def recover(self):
         def accepts_logins():
-            return all(self.visitor.request('GET', f'{url}/zot/auth/login?provider=oidc').status == 302
+            return all(op.Visitor().request('GET', f'{url}/zot/auth/login?provider=oidc').status == 302
                        for url in [*self.cluster.urls, self.url])
         self.cluster.wait(accepts_logins, 120, 'every node accepts logins again', pause=0.2)
 
@@ -111,12 +111,13 @@ class Logins:
         unfinished = op.Visitor()
         callback = unfinished.authorize(unfinished.start_login(first.url), 'alice')
 
-        self.cluster.kill(first.number)
+        self.cluster.kill(first.number, etcd=True)
         self.addCleanup(self.recover)
         self.addCleanup(self.cluster.start, first.number)
         session = op.UI | {'Cookie': 'session=' + self.visitor.cookies(self.url)['session'].value}
         self.assertEqual(self.statuses(session, [self.url] * 3), [200] * 3)
-        self.assertEqual(unfinished.request('GET', callback).status, 201)
+        self.cluster.wait(lambda: op.Visitor().start_login(second.url), 120, 'the other nodes have a leader')
+        self.assertEqual(unfinished.request('GET', callback.replace(self.url, second.url)).status, 201)
 
     def test_a_logout_holds_on_all_nodes_at_once(self):
         for url in self.cluster.urls:

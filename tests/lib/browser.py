@@ -98,6 +98,17 @@ class Browser:
         """Runs `script` as the body of a JavaScript function and returns its result."""
         return self.call('POST', f'/session/{self.session}/execute/sync', {'script': script, 'args': list(arguments)})
 
+    def click(self, selector):
+        """Clicks an element, and waits for the navigation that this starts."""
+        found = self.call('POST', f'/session/{self.session}/element', {'using': 'css selector', 'value': selector})
+        self.call('POST', f'/session/{self.session}/element/{found.popitem()[1]}/click', {})
+
+    def wait_for_url(self, url):
+        """Unlike a script, this wait is not interrupted by a navigation."""
+        def current():
+            return self.call('GET', f'/session/{self.session}/url')
+        wait_for(lambda: current() == url, WAIT_SECONDS, lambda: f'{url} instead of {current()}')
+
     def console_messages(self):
         """Returns the console messages of the page since the last call, except for network errors."""
         entries = self.call('POST', f'/session/{self.session}/se/log', {'type': 'browser'})

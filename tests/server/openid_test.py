@@ -172,14 +172,15 @@ class LoginTest(ht.TestCase):
         fetch = 'return fetch(arguments[0], {method: arguments[1], headers: arguments[2]})'
         with browser.Browser() as page:
             page.open(f'{self.url}/zot/auth/login?provider=oidc&callback_ui=/livez')
-            page.run('document.querySelector("[name=login]").value = "alice"; document.querySelector("#sign-in").click()')
-            page.wait('return location.href === arguments[0]', f'{self.url}/livez', what='the browser returns')
+            page.run('document.querySelector("[name=login]").value = "alice"')
+            page.click('#sign-in')
+            page.wait_for_url(f'{self.url}/livez')
             self.assertEqual(page.run('return decodeURIComponent(document.cookie)'), 'user=alice@example.org')
             self.assertEqual(page.run(f'{fetch}.then(r => r.json())', tags, 'GET', op.UI)['tags'], ['v1'])
 
             page.open(page.run(f'{fetch}.then(r => r.json())', '/zot/auth/logout', 'POST', op.UI)['endSessionUrl'])
-            page.run('document.querySelector("[name=logout]").click()')
-            ht.wait_for(lambda: '"path":"/login"' in self.registry.log(), 60, 'the provider returns the browser')
+            page.click('[name=logout]')
+            page.wait_for_url(f'{self.url}/login')
             page.open(f'{self.url}/livez')
             self.assertEqual(page.run(f'{fetch}.then(r => r.status)', tags, 'GET', op.UI), 401)
             page.open(f'{self.url}/zot/auth/login?provider=oidc')
@@ -321,19 +322,29 @@ class LoginTest(ht.TestCase):
     def test_the_login_page_is_told_why_a_login_failed_also_under_a_path_prefix(self):
         url = f'{self.second_url}/registry'
         self.second_registry(url, extensions={'search': {'enable': True}, 'ui': {'enable': True}})
+        mgmt = json.loads(self.visitor.request('GET', f'{url}/v2/_zot/ext/mgmt').body)['http']['auth']
+        self.assertEqual((mgmt['openid'], mgmt['apikey']), ({'providers': {'oidc': {}}}, True))
         response = self.visitor.log_in(url, None, headers=HTML, callback_ui='/home')
         self.assertEqual((response.status, response.location),
                          (303, f'{url}/login?error=denied&provider=oidc&callback_ui=%2Fhome'))
         self.assertEqual(self.visitor.log_in(url, 'bob', headers=HTML, callback_ui='/home').location, f'{url}/home')
 
-    def test_a_changed_credentials_file_applies_without_a_restart(self):
+    def test_changed_credentials_and_providers_apply_without_a_restart(self):
         file = self.directory / 'credentials.yaml'
         file.write_text('clientid: oidc\nclientsecret: outdated\n')
-        self.second_registry(self.second_url, http={'auth': {'openid': {'providers': {'oidc': {
+        registry = self.second_registry(self.second_url, http={'auth': {'openid': {'providers': {'oidc': {
             'credentialsFile': str(file), 'clientid': '', 'clientsecret': ''}}}}})
         self.assertEqual(self.visitor.log_in(self.second_url, 'bob').status, 401)
         file.write_text(f'clientid: oidc\nclientsecret: "{op.SECRET}"\n')
         ht.wait_for(lambda: self.visitor.log_in(self.second_url, 'bob').status == 201, 60, 'the new secret is used')
+
+        def ping():
+            return self.visitor.request('GET', f'{self.second_url}/v2/', None, op.UI).status
+        self.assertEqual(ping(), 200)
+        registry.config['http']['auth']['openid']['providers'] = {'google': self.provider.section('google')}
+        registry.config_file.write_text(json.dumps(registry.config))
+        ht.wait_for(lambda: ping() == 401, 60, 'the sessions of the removed provider end')
+        self.assertEqual(self.visitor.log_in(self.second_url, 'bob', 'google').status, 201)
 
 
 class ConfigurationTest(ht.TestCase):
