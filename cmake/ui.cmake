@@ -1,9 +1,12 @@
-# Embeds the files of ui/cluster in the module `api`, as a generated C++ source.
-file(GLOB ui_files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/ui/cluster/*)
-set(ui_source ${CMAKE_BINARY_DIR}/generated/ui_files.cc)
+# Builds the web UI and embeds it in the module `api/ui`, as a generated C++ source. Only programs that link that module
+# need Node.js; the simulator and the fuzz targets do not.
+set(ui ${CMAKE_SOURCE_DIR}/ui)
+file(GLOB_RECURSE ui_files CONFIGURE_DEPENDS ${ui}/src/*)
+set(ui_source ${CMAKE_BINARY_DIR}/generated/web_ui.cc)
 add_custom_command(
   OUTPUT ${ui_source}
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/embed.py ${ui_source} ${ui_files}
-  DEPENDS ${CMAKE_SOURCE_DIR}/tools/embed.py ${ui_files}
-  COMMENT "Embedding the web pages" VERBATIM)
-target_sources(hansa_api PRIVATE ${ui_source})
+  COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tools/build_ui.py ${ui_source}
+  DEPENDS ${CMAKE_SOURCE_DIR}/tools/build_ui.py ${ui_files} ${ui}/index.html ${ui}/package-lock.json
+          ${ui}/tsconfig.json ${ui}/vite.config.ts
+  COMMENT "Building the web UI" VERBATIM)
+target_sources(hansa_api_ui PRIVATE ${ui_source})

@@ -55,7 +55,9 @@ STORED_NAMES = re.compile(r'\b(grave|seat)/|\bcatalog_\w*(holder|grave)\w*|\bgra
 STORED_NAME_MARKER = 'stored name'  # A line that contains this text, in a comment, is exempt from the vocabulary.
 VOCABULARY_EXEMPT = ('tools/lint.py', 'tools/tools_test.py', 'docs/design/glossary.md', 'LICENSE',
                      'tests/zot-configs/')
-TEXT_SUFFIXES = ('.h', '.cc', '.py', '.md', '.js', '.html', '.css', '.cmake', '.txt', '.go', '.sh', '.ini', '.svg', '')
+TEXT_SUFFIXES = ('.h', '.cc', '.py', '.md', '.js', '.ts', '.tsx', '.html', '.css', '.cmake', '.txt', '.go',
+                 '.sh', '.ini', '.svg', '')
+GENERATED_DIRECTORIES = {'__pycache__', 'node_modules'}
 
 DESIGN_TAG = re.compile(r'(?<![\w/.+-])[PHT][1-9][0-9]?(?![\w/+-])')
 NOT_A_FUNCTION = re.compile(r'\s*(namespace|class|struct|enum|union|extern|#|\}|//|template <|using|static_assert|'
@@ -65,7 +67,7 @@ NOT_A_FUNCTION = re.compile(r'\s*(namespace|class|struct|enum|union|extern|#|\}|
 def text_files(paths):
     for path in paths:
         for file in sorted(path.rglob('*')) if path.is_dir() else [path]:
-            if file.is_file() and file.suffix in TEXT_SUFFIXES and '__pycache__' not in file.parts:
+            if file.is_file() and file.suffix in TEXT_SUFFIXES and not GENERATED_DIRECTORIES & set(file.parts):
                 yield file
 
 

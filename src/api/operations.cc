@@ -1,7 +1,6 @@
 #include "api/operations.h"
 
 #include "api/api.h"
-#include "api/cluster_page.h"
 #include "api/spec_error.h"
 #include "api/token.h"
 
@@ -22,10 +21,6 @@ Result<http::Response> health(const std::function<bool()>& good, std::string_vie
   return response;
 }
 
-io::Task<Result<http::Response>> live(Call& call) {
-  co_return health(call.services.live, "live");
-}
-
 io::Task<Result<http::Response>> ready(Call& call) {
   HANSA_CO_TRY(http::Response response, health(call.services.ready, "ready yet"));
   if (!call.services.options.node.empty()) response.headers.add(std::string(node_header), call.services.options.node);
@@ -36,17 +31,6 @@ io::Task<Result<http::Response>> ready(Call& call) {
 
 io::Task<Result<http::Response>> started(Call& call) {
   co_return health(call.services.started, "started yet");
-}
-
-// Sends browsers to the cluster page. Health checks that were written for docker-registry expect 200 here.
-io::Task<Result<http::Response>> serve_root(Call& call) {
-  if (!call.request.headers.get("Accept").value_or("").contains("text/html")) {
-    co_return health(call.services.live, "live");
-  }
-  http::Response response;
-  response.status = 302;
-  response.headers.add("Location", "/cluster");
-  co_return response;
 }
 
 io::Task<Result<http::Response>> scrape(Call& call) {
@@ -69,10 +53,13 @@ io::Task<Result<http::Response>> members(Call& call) {
 
 }  // namespace
 
+io::Task<Result<http::Response>> check_liveness(Call& call) {
+  co_return health(call.services.live, "live");
+}
+
 std::vector<Route> operation_routes(const std::string& metrics_path) {
   std::vector<Route> routes = {
-      {.pattern = "/", .need = Need::nothing, .handler = serve_root, .logged = false, .rate_limited = false},
-      {.pattern = "/livez", .need = Need::nothing, .handler = live, .logged = false, .rate_limited = false},
+      {.pattern = "/livez", .need = Need::nothing, .handler = check_liveness, .logged = false, .rate_limited = false},
       {.pattern = "/readyz", .need = Need::nothing, .handler = ready, .logged = false, .rate_limited = false},
       {.pattern = "/startupz", .need = Need::nothing, .handler = started, .logged = false, .rate_limited = false},
       {.pattern = "/v2/_hansa/cluster", .need = Need::status, .handler = members, .logged = false},
@@ -81,7 +68,6 @@ std::vector<Route> operation_routes(const std::string& metrics_path) {
   if (!metrics_path.empty()) {
     routes.push_back({.pattern = metrics_path, .need = Need::metrics, .handler = scrape, .logged = false});
   }
-  for (auto& route : cluster_page_routes()) routes.push_back(std::move(route));
   return routes;
 }
 

@@ -142,8 +142,21 @@ Extensions read_search_and_ui(const Reader& in, Problems& problems) {
   return extensions;
 }
 
+// The server could not tell such a path prefix from a page of the web UI (api/ui/pages.cc).
+void refuse_page_as_prefix(const std::string& external_url, Problems& problems) {
+  if (external_url.empty()) return;
+  const std::string url = external_url + "/";
+  const std::string path = url.substr(url.find('/', url.find("://") + 3));
+  for (const std::string page : {"/home", "/explore", "/image", "/compare", "/login", "/user", "/admin", "/about"}) {
+    if (!path.starts_with(page + "/")) continue;
+    problems.error("http.externalUrl", "must not have a path that starts with " + page +
+                                           ", which is a page of extensions.ui; choose another path");
+  }
+}
+
 void read_extensions(const Reader& in, Config& out, Problems& problems) {
   out.extensions = read_search_and_ui(in, problems);
+  if (out.extensions.ui) refuse_page_as_prefix(out.http.external_url, problems);
   if (in.has("extensions.metrics") && in.flag("extensions.metrics.enable")) {
     const std::string path = in.text("extensions.metrics.prometheus.path");
     const bool clean = path.starts_with('/') && std::filesystem::path(path).lexically_normal().string() == path;

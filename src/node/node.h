@@ -32,6 +32,7 @@
 #include "io/random.h"
 #include "io/task.h"
 #include "io/traffic.h"
+#include "maintenance/gc/cycle_report.h"
 #include "maintenance/gc/gc_restore.h"
 #include "maintenance/gc/time_window.h"
 #include "maintenance/options.h"
@@ -213,6 +214,7 @@ struct Status {
   std::uint64_t manifests = 0;
   std::uint64_t swept_records = 0;
   std::uint64_t swept_blobs = 0;
+  std::optional<maintenance::CycleReport> last_collection;
   std::uint64_t expired_tags = 0;  // Tags removed by retention.
   std::uint64_t corrupt_blobs = 0;
   std::uint64_t missing_blobs = 0;  // Referenced blobs without a file, as of the last scrub of a single node.

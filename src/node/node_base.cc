@@ -200,6 +200,7 @@ Status NodeBase::status() {
   status.refused_uploads = registry_->refused_uploads();
   status.swept_records = maintenance_->collector().swept_records();
   status.swept_blobs = maintenance_->collector().swept_blobs();
+  status.last_collection = maintenance_->collector().last_cycle();
   status.expired_tags = maintenance_->retention().expired_tags();
   status.missing_blobs = maintenance_->scrubber().missing_blobs();
   status.scrubbed_bytes = maintenance_->scrubber().scrubbed_bytes();

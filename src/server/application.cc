@@ -29,6 +29,7 @@
 #include "server/service_manager.h"
 #include "server/socket_activation.h"
 #include "server/start_pages.h"
+#include "server/ui_routes.h"
 #include "server/version.h"
 #include "server/zot_import.h"
 
@@ -305,6 +306,7 @@ void Application::serve_api() {
   std::ranges::move(logins_->routes(), std::back_inserter(routes));
   std::ranges::move(search_.routes(*node_, config_), std::back_inserter(routes));
   routes.push_back(api::cluster_operation_route(std::bind_front(&node::Node::cluster_operation, node_.get())));
+  std::ranges::move(ui_routes(*node_, config_), std::back_inserter(routes));
   ready_ = true;
   startup_.finish(api::make_handler(std::move(services), std::move(routes)));
 }

@@ -1,4 +1,5 @@
-"""Tests the cluster page in a real browser: on a cluster, on a single node, behind a login, and with a fake status."""
+"""Tests the cluster page without extensions.ui in a real browser: on a cluster, on a single node, behind a login, and
+with a fake status."""
 import copy
 import http.server
 import json
@@ -18,7 +19,7 @@ LEASE_SECONDS = 15  # the liveness lease lasts 2 s; the rest allows for etcd and
 MEMBERS = '''return Object.fromEntries([...document.querySelectorAll('#members tbody tr')].map((row) =>
   [row.dataset.member, [row.querySelector('.cell-state .main').textContent,
                         row.querySelector('.cell-content .main').textContent]]))'''
-STATE = 'return document.body.dataset.state'
+STATE = 'return document.getElementById("cluster")?.dataset.state'
 TOLERANCE = 0.05  # relative difference between two members' totals for a transfer; progress is reported in MiB steps
 MIN_HEIGHT = 0.01  # minimum line height as a fraction of the chart; the height of a transfer depends on its duration
 # Returns the height of a chart's highest line, from 0 to 1, or null if the chart has no lines.
@@ -98,10 +99,10 @@ class ClusterPage(PageCase):
             self.wait_members(dead, f'the page of node {node.number} shows the dead member', LEASE_SECONDS)
             self.assertIn(f'member {three.name} is down', self.text('#degraded'))
             self.assertEqual(self.browser.run(MEMBERS)[three.id], ['dead', 'unavailable'])
-            self.assertIn(f'{three.name} unavailable', self.text('#lacks'))
+            self.assertIn(f'{three.name} unavailable', self.text('#replication'))
             self.assertEqual(self.text('#tile-members dd'), '2 of 3 alive')
         self.browser.use(windows[three.number])
-        self.browser.wait('return document.body.dataset.state === "stale"', what='the page of the dead node is marked stale')
+        self.browser.wait(STATE + ' === "stale"', what='the page of the dead node is marked stale')
         self.assertIn('does not answer', self.text('#connection'))
         self.assertEqual(len(self.browser.run(MEMBERS)), 3, 'the last known data must stay visible')
 
@@ -132,7 +133,7 @@ class SingleNodePage(PageCase):
         member, (state, content) = next(iter(self.browser.run(MEMBERS).items()))
         self.assertEqual((state, content), ('alive', 'complete'))
         self.assertEqual(self.text('#title'), 'Single node')
-        self.assertTrue(self.browser.run('return document.getElementById("alarms").hidden'))
+        self.assertIsNone(self.text('#alarms'))
         self.assertRegex(self.text('.cell-disk'), r'\d+ % used')
         self.browser.wait(f'return (() => {{{HEIGHT}}})(...arguments) > {MIN_HEIGHT}', member, 'received', what='a push')
         self.assertEqual(self.browser.console_messages(), [])
@@ -147,7 +148,7 @@ class SingleNodePage(PageCase):
 
     def test_page_requires_a_login_when_authentication_is_enabled(self):
         server = self.server(users={'alice': 'secret'})
-        for path in ('/cluster', '/cluster/page.js', '/v2/_hansa/cluster'):
+        for path in ('/cluster', '/v2/_hansa/cluster'):
             response = server.request('GET', path)
             self.assertEqual(response.status, 401, path)
             self.assertRegex(response.headers['WWW-Authenticate'], '^Basic realm=')
@@ -156,9 +157,10 @@ class SingleNodePage(PageCase):
         self.browser.open(f'http://alice:secret@127.0.0.1:{server.port}/cluster')
         self.browser.wait('return document.querySelectorAll("#members tbody tr").length === 1', what='one member')
         self.assertEqual(self.browser.run(STATE), 'live')
+        self.assertEqual(self.browser.run('return document.cookie'), '', 'polling must not start a session')
         # The password is changed while the page is open.
         ht.htpasswd(server.directory / 'htpasswd', {'alice': 'another'})
-        self.browser.wait('return document.body.dataset.state === "login"', what='the page asks for a login')
+        self.browser.wait(STATE + ' === "login"', what='the page asks for a login')
         self.assertIn('log in', self.text('#connection'))
 
 
@@ -170,7 +172,7 @@ class FakeStatusHandler(http.server.BaseHTTPRequestHandler):
         pass
 
     def do_GET(self):
-        if self.path.startswith('/cluster'):
+        if self.path != '/v2/_hansa/cluster':
             real = self.server.real.request('GET', self.path)
             status, headers, body = real.status, dict(real.headers), real.body
         else:
@@ -214,8 +216,7 @@ class FakeStatusPage(PageCase):
 
     def open(self):
         self.browser.open(f'http://127.0.0.1:{self.node.server_port}/cluster')
-        self.browser.wait('return document.body.dataset.state !== undefined && document.body.dataset.state !== "connecting"',
-                          what='the page has received a status')
+        self.browser.wait(STATE + ' === "live"', what='the page has received a status')
 
     def test_page_shows_missing_blobs_and_repair_progress(self):
         status = self.members(3)
@@ -226,20 +227,20 @@ class FakeStatusPage(PageCase):
         status['drift'] = [{'rule': 'storage.gcDelay', 'groups': [['n1', 'n2'], ['n3']]}]
         self.respond_with(status)
         self.open()
-        lacks = self.text('#lacks')
+        lacks = self.text('#replication')
         self.assertIn('n1 complete', lacks)
         self.assertIn('n2 lacks 31 blobs', lacks)
         self.assertIn('the first 20 of 31 digests', lacks)
         self.assertIn('n3 412 blobs missing (3.0 GB), 1.0 GB fetched since startup, about 3 min left', lacks)
-        self.assertEqual(self.browser.run('return [...document.querySelectorAll(".digest")].map((d) => d.textContent)'), digests)
-        self.assertEqual(self.browser.run('return document.querySelectorAll("#lacks progress")[2].value'), 0.25)
+        self.assertEqual(self.browser.run('return [...document.querySelectorAll("#replication code")].map((d) => d.textContent)'), digests)
+        self.assertEqual(self.browser.run('return document.querySelectorAll("#replication progress")[0].value'), 0.25)
         self.assertIn('storage.gcDelay: n1, n2 | n3', self.text('#drift'))
         # An expanded section stays expanded when the next status arrives.
-        self.browser.run('document.querySelectorAll("#lacks details")[1].open = true')
+        self.browser.run('document.querySelectorAll("#replication details")[0].open = true')
         status['members'][2].update(repair={'pending': 0}, watermark=status['members'][0]['watermark'])
         self.respond_with(status)
-        self.browser.wait('return document.getElementById("lacks").innerText.includes("n3 complete")', what='n3 is complete')
-        self.assertTrue(self.browser.run('return document.querySelectorAll("#lacks details")[1].open'))
+        self.browser.wait('return document.getElementById("replication").innerText.includes("n3 complete")', what='n3 is complete')
+        self.assertTrue(self.browser.run('return document.querySelectorAll("#replication details")[0].open'))
 
     def test_markup_and_scripts_in_the_status_are_shown_as_text(self):
         status = self.members(2)
@@ -254,19 +255,19 @@ class FakeStatusPage(PageCase):
         self.assertEqual(self.browser.run(STATE), 'live')
         self.assertEqual(self.text('#degraded li'), evil)
         self.assertEqual(self.browser.run('return document.querySelectorAll("main img, main script").length'), 0)
-        self.assertEqual(self.browser.run('return [...document.querySelectorAll("main a[href]")].map((a) => a.href)'), [])
+        self.assertEqual(self.browser.run('return [...document.querySelectorAll("#cluster a[href]")].map((a) => a.href)'), [])
         self.assertIsNone(self.browser.run('return window.owned ?? null'))
 
     def test_data_is_marked_stale_until_the_node_responds_again(self):
         self.open()
         self.assertEqual(self.browser.run(STATE), 'live')
         self.respond_with(b'it broke', 500)
-        self.browser.wait('return document.body.dataset.state === "stale"', what='the page is marked stale')
+        self.browser.wait(STATE + ' === "stale"', what='the page is marked stale')
         self.assertIn('status 500', self.text('#connection'))
         self.respond_with({'members': 'none'})
         self.browser.wait('return document.getElementById("connection").innerText.includes("does not understand")',
                           what='the page reports an invalid status')
         self.assertEqual(len(self.browser.run(MEMBERS)), 1)
         self.respond_with(self.status)
-        self.browser.wait('return document.body.dataset.state === "live"', what='the page is live again')
-        self.assertTrue(self.browser.run('return document.getElementById("connection").hidden'))
+        self.browser.wait(STATE + ' === "live"', what='the page is live again')
+        self.assertIsNone(self.text('#connection'))

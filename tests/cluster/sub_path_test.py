@@ -63,7 +63,7 @@ class BehindProxy(ht.TestCase):
         self.assertEqual(expect(301, 'GET', f'{base}//tags/list').headers['Location'], f'{base}/tags/list')
         admin = {'Authorization': 'Basic YWxpY2U6YQ=='}  # alice:a
         paths = re.findall('(?:src|href)="(.*?)"', expect(200, 'GET', f'{PREFIX}/cluster', None, admin).body.decode())
-        self.assertGreater(len(paths), 4)
+        self.assertGreaterEqual(len(paths), 3)  # the icon, the script and the style sheet
         for path in paths:
             expect(200, 'GET', path, None, admin)
 

@@ -123,8 +123,8 @@ http::Response ranged(http::Response response, const registry::BlobContent& cont
 registry::BlobPull pull_of(const Call& call, const oci::Digest& digest) {
   registry::BlobPull pull;
   // ollama would keep using a redirect's URL after its ticket has expired. It requests the ranges under another
-  // User-Agent, so each of them is redirected on its own.
-  pull.may_redirect = !is_from_ollama(call.request);
+  // User-Agent, so each of them is redirected on its own. The web UI may not connect to another host.
+  pull.may_redirect = !is_from_ollama(call.request) && !call.credentials.from_ui;
   pull.secure = client_uses_tls(call.request);  // A client that forges this only prevents its own redirects.
   pull.client = call.request.connection.client;
   pull.ticket = call.ticket;

@@ -106,7 +106,23 @@ io::Task<Result<void>> GarbageCollector::collect() {
   co_return result;
 }
 
+std::optional<CycleReport> GarbageCollector::last_cycle() const {
+  const MutexLock guard(mutex_);
+  return last_cycle_;
+}
+
 io::Task<Result<void>> GarbageCollector::collect_store(Cycle cycle) {
+  const io::WallTime started = deps_.catalog.wall_time();
+  Result<void> result = co_await sweep_store(std::move(cycle));
+  {
+    const MutexLock guard(mutex_);
+    last_cycle_ = CycleReport{
+        .started = started, .finished = deps_.catalog.wall_time(), .error = result ? "" : result.error().message};
+  }
+  co_return result;
+}
+
+io::Task<Result<void>> GarbageCollector::sweep_store(Cycle cycle) {
   HANSA_CO_CHECK(co_await deps_.sweeper.require_collectable());
   HANSA_CO_CHECK(co_await deps_.references.load_all());
   // Only the leader sweeps records, but every node sweeps its own blob files.

@@ -14,11 +14,13 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/mutex.h"
 #include "catalog/catalog.h"
 #include "catalog/recent_pulls.h"
 #include "jobs/task_leader.h"
 #include "maintenance/gc/blob_sweeper.h"
 #include "maintenance/gc/collection_lock.h"
+#include "maintenance/gc/cycle_report.h"
 #include "maintenance/gc/for_each_repository.h"
 #include "maintenance/gc/record_remover.h"
 #include "maintenance/gc/reference_loader.h"
@@ -59,12 +61,15 @@ class GarbageCollector {
   // Return how many records and blob files this process has removed.
   std::uint64_t swept_records() const { return swept_records_; }
   std::uint64_t swept_blobs() const { return deps_.sweeper.swept(); }
+  // Returns the latest cycle that this process has ended, not counting dry runs.
+  std::optional<CycleReport> last_cycle() const;
 
  private:
   io::Task<Result<void>> wait_for_window(const StoreOptions& settings);
   io::Task<Result<void>> run_periodic_cycle(std::string store);
   std::vector<std::string> stores_for_manual_run() const;
   io::Task<Result<void>> collect_store(Cycle cycle);
+  io::Task<Result<void>> sweep_store(Cycle cycle);
   io::Task<Result<void>> for_each_repository_of(std::string store, RepositoryVisitor visit);
   io::Task<Result<void>> sweep_or_skip_repository(oci::RepositoryName name);
   io::Task<Result<void>> sweep_repository(oci::RepositoryName name);
@@ -83,6 +88,8 @@ class GarbageCollector {
   // Dry runs have their own task, so that a node configured for dry runs does not stop other nodes from collecting.
   jobs::TaskLeader dry_run_leader_;
   std::atomic<std::uint64_t> swept_records_ = 0;
+  mutable Mutex mutex_;
+  std::optional<CycleReport> last_cycle_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::maintenance

@@ -1,0 +1,117 @@
+"""Runs the Playwright tests of ui/tests in Chromium, each file against the real servers that it needs."""
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+
+import pytest
+
+import hansa_testing as ht
+import search_catalog
+import tokens
+import ui_catalog
+from openid_provider import Provider
+
+UI = ht.ROOT / 'ui'
+USERS = {'alice': 'alice-secret', 'bob': 'bob-sécret', 'carol': 'carol-secret'}
+SECONDS = 120
+EVERYTHING = ['read', 'create', 'update', 'delete']
+ACCESS = {'adminPolicy': {'users': ['alice'], 'actions': EVERYTHING},
+          'repositories': {'**': {'anonymousPolicy': ['read'], 'defaultPolicy': ['read']},
+                           'private/**': {'policies': [{'users': ['bob'], 'actions': ['read']}]}}}
+
+
+def with_ui(config):
+    return config | {'extensions': search_catalog.ENABLED['extensions'] | config.get('extensions', {})}
+
+
+def run_playwright(spec, url, **variables):
+    """Runs one file of ui/tests. Its relative addresses refer to `url`."""
+    program = UI / 'node_modules/@playwright/test/cli.js'
+    if not (shutil.which('node') and shutil.which('chromium') and program.exists()):
+        ht.missing_tool('Node.js, Chromium or the packages of ui/ are not installed; ./dev test installs them')
+    with tempfile.TemporaryDirectory(prefix='hansa-ui-') as output:
+        environment = os.environ | {'HANSA_URL': url, 'HANSA_CHROMIUM': shutil.which('chromium')} | variables
+        done = subprocess.run(['node', program, 'test', '--output', output, f'{spec}.spec.ts'], cwd=UI, env=environment,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    assert done.returncode == 0, done.stdout
+
+
+def pulls_of(server, repository):
+    query = f'{{Repository(name: "{repository}") {{DownloadCount}}}}'
+    return search_catalog.data(server, query)['Repository']['DownloadCount']
+
+
+@contextlib.contextmanager
+def shop_registry(directory, unit=1000):
+    """Yields a registry with logins, the catalog of a shop and a mirror of another registry."""
+    with ht.Server(directory / 'upstream') as upstream:
+        upstream.push_image('tools/busybox', 'stable')
+        mirror = {'urls': [f'http://127.0.0.1:{upstream.port}'], 'tlsVerify': False, 'pollInterval': '1h',
+                  'content': [{'prefix': 'tools/**', 'destination': '/mirror'}]}
+        config = with_ui({'http': {'auth': {'apikey': True}, 'accessControl': ACCESS},
+                          'extensions': {'sync': {'registries': [mirror]}}})
+        with ht.Server(directory / 'shop', users=USERS, config=config) as server:
+            ui_catalog.push_shop(server, 'alice', unit)
+            ht.run(ht.BINARY, 'gc', server.config_file)
+            ht.wait_for(lambda: json.loads(server.request('GET', '/v2/_hansa/mirrors', user='alice').body)['upstreams'][0]['last'],
+                        SECONDS, 'the mirror has finished a round')
+            yield server
+
+
+@pytest.mark.slow
+@pytest.mark.release_only
+class Shop(ht.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix='hansa-test-')))
+        cls.shop = cls.enterClassContext(shop_registry(directory))
+        ui_catalog.push_oddities(cls.shop, 'alice')
+        cls.url = f'http://127.0.0.1:{cls.shop.port}/'
+
+    def test_every_page_is_accessible_in_both_themes_and_fits_a_phone(self):
+        run_playwright('pages', self.url)
+
+    def test_catalog_can_be_browsed_without_counting_a_pull(self):
+        run_playwright('catalog', self.url)
+        # A node stores its counts in batches. Once this later pull is counted, so is everything that the browser did.
+        self.assertEqual(self.shop.request('GET', '/v2/test/many/manifests/build-00').status, 200)
+        ht.wait_for(lambda: pulls_of(self.shop, 'test/many') == 1, SECONDS, 'the pull is counted')
+        self.assertEqual(pulls_of(self.shop, 'shop/orders'), 0)
+
+    def test_users_log_in_and_manage_tags_stars_keys_and_sessions(self):
+        run_playwright('account', self.url)
+
+    def test_status_of_mirrors_and_collection_needs_the_permission(self):
+        for path in ('/v2/_hansa/mirrors', '/v2/_hansa/gc'):
+            statuses = [self.shop.request('GET', path, user=user).status for user in (None, 'bob', 'alice')]
+            self.assertEqual(statuses, [401, 403, 200], path)
+
+
+@pytest.mark.release_only
+class OtherDeployments(ht.TestCase):
+    def test_empty_registry_below_a_path_prefix(self):
+        port = ht.free_port()
+        url = f'http://127.0.0.1:{port}/registry'
+        self.server(port=port, config=with_ui({'http': {'externalUrl': url}}))
+        run_playwright('prefix', url + '/')
+
+    def test_login_at_an_identity_provider_and_with_a_token(self):
+        port = ht.free_port()
+        url = f'http://localhost:{port}'
+        provider = self.enterContext(Provider(self.directory / 'provider', [url]))
+        issuer = self.enterContext(tokens.TokenServer(self.directory / 'tokens', {}))
+        config = with_ui(provider.config(url))
+        config['http']['auth']['bearer'] = issuer.config()
+        self.server(port=port, config=config)
+        run_playwright('providers', url + '/', HANSA_PROVIDER=provider.issuer, HANSA_TOKEN=issuer.token(sub='robot'))
+
+    def test_path_prefix_must_not_be_a_page(self):
+        server = ht.Server(self.directory, config=with_ui({'http': {'externalUrl': 'http://hub.example/image/eu'}}))
+        server.config_file.write_text(json.dumps(server.config))
+        done = ht.run(ht.BINARY, 'verify', server.config_file, check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn('starts with /image, which is a page of extensions.ui', done.stderr)

@@ -1,0 +1,18 @@
+// tests/ui/ui_test.py starts the servers and runs these tests.
+import { defineConfig } from '@playwright/test';
+
+export default defineConfig({
+  testDir: 'tests',
+  workers: 1,
+  reporter: 'list',
+  forbidOnly: true,
+  // The machine may be busy with other tests.
+  timeout: 300_000,
+  expect: { timeout: 60_000 },
+  maxFailures: 3,
+  use: {
+    baseURL: process.env.HANSA_URL,
+    actionTimeout: 60_000,
+    launchOptions: { executablePath: process.env.HANSA_CHROMIUM, args: ['--disable-gpu'] },
+  },
+});

@@ -1,0 +1,55 @@
+// API keys and sessions: those of the caller and, for administrators, those of all users.
+import { withQuery } from '../lib/router';
+import { request, requestJson } from './http';
+
+export interface ApiKey {
+  uuid: string;
+  user: string;
+  label: string;
+  scopes: string[] | null;
+  createdAt: string;
+  expirationDate: string;
+  lastUsed: string;
+  isExpired: boolean;
+}
+
+export interface Session {
+  id: string;
+  user: string;
+  origin: string;
+  createdAt: string;
+  expiresAt: string;
+  userAgent: string;
+  address: string;
+  current?: boolean;
+}
+
+export interface NewApiKey {
+  label: string;
+  scopes: string[];
+  expirationDate?: string;
+}
+
+/** One page of a list. `next` is the cursor of the next page, if there is one. */
+export interface Listing {
+  apiKeys?: ApiKey[];
+  sessions?: Session[];
+  next?: string;
+}
+
+export const collections = {
+  ownKeys: '/zot/auth/apikey',
+  ownSessions: '/zot/auth/sessions',
+  allKeys: '/v2/_hansa/admin/apikeys',
+  allSessions: '/v2/_hansa/admin/sessions',
+};
+
+export const fetchListing = (collection: string, filter: { user?: string; last?: string }, signal: AbortSignal) =>
+  requestJson<Listing>(withQuery(collection, filter), { signal });
+
+export const revoke = (collection: string, id: string) => request(withQuery(collection, { id }), { method: 'DELETE' });
+
+/** Creates a key and returns its secret, which the registry never shows again. */
+export async function createApiKey(key: NewApiKey): Promise<string> {
+  return (await requestJson<{ apiKey: string }>(collections.ownKeys, { method: 'POST', body: key })).apiKey;
+}

@@ -1,0 +1,58 @@
+// Loads everything that describes one tag or digest.
+import { isAttestation, kindOf, type Descriptor, type Manifest } from '../model/manifest';
+import type { Reference } from '../model/reference';
+import { fetchDocument, fetchManifest } from './content';
+import { fetchImage, type Image, type Kind } from './search';
+
+/** The manifest that a reference names. `summary` is null if the search does not describe that digest. */
+export interface Target {
+  manifest: Manifest;
+  summary: Image | null;
+}
+
+/** One manifest that is not an index, with its configuration. */
+export interface Variant {
+  manifest: Manifest;
+  kind: Kind;
+  /** Null if the configuration is missing, too large or not needed. */
+  config: string | null;
+}
+
+export async function fetchTarget(reference: Reference, signal: AbortSignal): Promise<Target | null> {
+  const summary = await fetchImage(reference, signal);
+  const manifest = await fetchManifest(reference.repository, reference.digest ?? summary?.Digest ?? '', signal);
+  return manifest && { manifest, summary };
+}
+
+/** Returns the children of an index that a client could choose. */
+export const platformsOf = (target: Target) => target.manifest.children.filter((child) => !isAttestation(child));
+
+/** Returns false for a child that a sparse index lists but the registry does not store. */
+export function isStored({ summary }: Target, child: Descriptor): boolean {
+  return !summary || child.isIndex || (summary.Manifests ?? []).some(({ Digest }) => Digest === child.digest);
+}
+
+/** Returns the child whose platform or digest is `wanted`, or else the most common choice. */
+export function chooseChild(target: Target, wanted: string | null): Descriptor | undefined {
+  const stored = platformsOf(target).filter((child) => isStored(target, child));
+  const named = (name: string | null) => stored.find((child) => child.platform === name || child.digest === name);
+  return named(wanted) ?? named('linux/amd64') ?? stored[0];
+}
+
+/** Loads `child`, or the target itself without one. Returns null if the registry does not store the child. */
+export async function fetchVariant(
+  repository: string,
+  target: Target,
+  child: Descriptor | undefined,
+  signal: AbortSignal,
+): Promise<Variant | null> {
+  const manifest = child ? await fetchManifest(repository, child.digest, signal) : target.manifest;
+  if (!manifest) return null;
+  const kind = kindOf(manifest);
+  // A configuration that cannot be read must not hide the layers.
+  const config =
+    manifest.config && kind !== 'artifact'
+      ? await fetchDocument(repository, manifest.config.digest, signal).catch(() => null)
+      : null;
+  return { manifest, kind, config };
+}

@@ -1,0 +1,48 @@
+// Manifests, configurations and referrers, from the distribution API.
+import { sizeText } from '../lib/format';
+import { asList, asObject } from '../lib/untrusted';
+import { parseDescriptor, parseManifest, type Descriptor, type Manifest } from '../model/manifest';
+import { isDigest } from '../model/reference';
+import { ApiError, hasStatus, request } from './http';
+
+const maxDocumentBytes = 4 * 1024 * 1024;
+
+export const blobPath = (repository: string, digest: string) => `/v2/${repository}/blobs/${digest}`;
+
+/** Returns a small blob as text, or null if the registry does not have it or the caller may not read it. */
+export async function fetchDocument(repository: string, digest: string, signal: AbortSignal): Promise<string | null> {
+  if (!isDigest(digest)) return null;
+  try {
+    const response = await request(blobPath(repository, digest), { signal });
+    if (Number(response.headers.get('Content-Length')) <= maxDocumentBytes) return await response.text();
+    await response.body?.cancel();
+    throw new ApiError(`this page does not show documents of more than ${sizeText(maxDocumentBytes)}`, 413);
+  } catch (error) {
+    if (hasStatus(error, 401, 403, 404)) return null;
+    throw error;
+  }
+}
+
+/** Reads a manifest as a blob, because a request to /manifests/ would count as a pull. */
+export async function fetchManifest(repository: string, digest: string, signal: AbortSignal): Promise<Manifest | null> {
+  const text = await fetchDocument(repository, digest, signal);
+  return text === null ? null : parseManifest(digest, text);
+}
+
+/** Returns the first page of the manifests whose subject is `digest`, and whether there are more. */
+export async function fetchReferrers(
+  repository: string,
+  digest: string,
+  signal: AbortSignal,
+): Promise<{ items: Descriptor[]; more: boolean }> {
+  const response = await request(`/v2/${repository}/referrers/${digest}`, { signal });
+  const items = asList(asObject(await response.json()).manifests).map(parseDescriptor);
+  return { items, more: response.headers.has('Link') };
+}
+
+/** Deletes a tag. A tag that is already gone counts as deleted, so that a deletion of several can be repeated. */
+export async function deleteTag(repository: string, tag: string) {
+  await request(`/v2/${repository}/manifests/${tag}`, { method: 'DELETE' }).catch((error) => {
+    if (!hasStatus(error, 404)) throw error;
+  });
+}

@@ -1,0 +1,75 @@
+// Requests to the registry that serves this page.
+import { storedText } from '../lib/storage';
+import { createStore } from '../lib/store';
+import { asList, asObject, asText } from '../lib/untrusted';
+import { prefix } from '../settings';
+
+const defaultTimeoutMs = 30_000;
+
+export class ApiError extends Error {
+  /** `status` is 0 if there was no response. `code` is that of a registry or GraphQL error, if any. */
+  constructor(
+    message: string,
+    readonly status: number,
+    readonly code = '',
+  ) {
+    super(message);
+  }
+}
+
+export const hasStatus = (error: unknown, ...statuses: number[]) =>
+  error instanceof ApiError && statuses.includes(error.status);
+
+/** A bearer token that the user has entered. It lasts as long as the browser tab. */
+export const accessToken = storedText('sessionStorage', 'token');
+
+/** Counts the unexpected responses with status 401. */
+export const refusals = createStore(0);
+
+interface Options {
+  method?: string;
+  body?: unknown;
+  authorization?: string;
+  signal?: AbortSignal;
+  timeoutMs?: number;
+  /** Whether the caller handles status 401 itself. */
+  expectsRefusal?: boolean;
+}
+
+/** Returns the first error of a response body in the format of the distribution specification or of GraphQL. */
+export function errorIn(body: unknown, status: number): ApiError {
+  const error = asObject(asList(asObject(body).errors)[0]);
+  const message = asText(asObject(error.detail).description) || asText(error.message);
+  const code = asText(error.code) || asText(asObject(error.extensions).code);
+  return new ApiError(message || `the registry responded with status ${status}`, status, code);
+}
+
+/** Sends a request and returns its successful response. Fails with an ApiError. */
+export async function request(path: string, options: Options = {}): Promise<Response> {
+  // This header makes the session cookie count, and keeps the browser from opening its own password dialog.
+  const headers = new Headers({ 'X-ZOT-API-CLIENT': 'zot-ui' });
+  const authorization = options.authorization ?? (accessToken.get() && `Bearer ${accessToken.get()}`);
+  if (authorization) headers.set('Authorization', authorization);
+  if (options.body !== undefined) headers.set('Content-Type', 'application/json');
+  const timeout = AbortSignal.timeout(options.timeoutMs ?? defaultTimeoutMs);
+  let response: Response;
+  try {
+    // A relative URL would inherit a user name from the address of the page, which fetch() rejects.
+    response = await fetch(location.origin + prefix + path, {
+      method: options.method,
+      headers,
+      body: JSON.stringify(options.body),
+      cache: 'no-store',
+      signal: options.signal ? AbortSignal.any([options.signal, timeout]) : timeout,
+    });
+  } catch {
+    throw new ApiError('the registry does not answer', 0);
+  }
+  if (response.ok) return response;
+  if (response.status === 401 && !options.expectsRefusal) refusals.set(refusals.get() + 1);
+  throw errorIn(await response.json().catch(() => null), response.status);
+}
+
+export async function requestJson<T>(path: string, options?: Options): Promise<T> {
+  return (await request(path, options)).json();
+}

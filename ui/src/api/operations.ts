@@ -1,0 +1,109 @@
+// The state of the cluster, its mirrors and its garbage collection. docs/reference/api.md describes the routes.
+import { requestJson } from './http';
+
+const statusTimeoutMs = 5000;
+
+export interface Member {
+  id: string;
+  name?: string;
+  url?: string;
+  role: string;
+  state: string;
+  version?: string;
+  alive: boolean;
+  in_layout?: boolean;
+  may_stop?: boolean;
+  may_stop_reason?: string;
+  lag?: number;
+  uploads?: number;
+  requests?: number;
+  disk_total?: number;
+  disk_available?: number;
+  watermark?: { full: boolean; exceptions?: number; exception_digests?: string[] } | null;
+  repair?: { pending?: number; pending_bytes?: number; fetched_bytes?: number; seconds_left?: number | null } | null;
+}
+
+export interface MetadataStatus {
+  kind?: string;
+  location?: string;
+  version?: string;
+  reachable?: boolean;
+  loading?: boolean;
+  loaded_keys?: number;
+  applied?: number;
+  target?: number;
+  checkpoint?: string | number;
+  db_size?: number;
+  out_of_space?: boolean;
+  alarm?: string;
+}
+
+export interface Voter {
+  member: string;
+  name?: string;
+  node?: string;
+  learner?: boolean;
+  leader?: boolean;
+  answers?: boolean;
+  applied?: number;
+}
+
+/** Bytes per second, oldest first. Null is an unknown sample. */
+export type Samples = (number | null)[];
+
+export interface ClusterStatus {
+  cluster?: string;
+  self: string;
+  revision?: number;
+  members: Member[];
+  degraded?: string[];
+  drift?: { rule: string; groups: string[][] }[];
+  layout?: { number?: number; members?: string[]; write_copies?: number };
+  metadata?: MetadataStatus | null;
+  bucket?: { stores?: { location: string; reachable: boolean }[] } | null;
+  voters?: { members?: Voter[] } | null;
+  history?: { step_seconds: number; members: { id: string; sent: Samples; received: Samples }[] };
+}
+
+export interface SyncRound {
+  finishedMs: number;
+  repositories: number;
+  copied: number;
+  unchanged: number;
+  skipped: number;
+  failed: number;
+  fetchedBytes: number;
+  errors: string[];
+}
+
+export interface Upstream {
+  name: string;
+  onDemand: boolean;
+  pollIntervalMs: number;
+  nextMs: number;
+  last: SyncRound | null;
+  running: SyncRound | null;
+  usage: { bytes: number; manifests: number; limit: number; limitCanBeMet: boolean; partial: boolean };
+}
+
+export interface CollectionStatus {
+  enabled: boolean;
+  dryRun: boolean;
+  intervalMs: number;
+  delayMs: number;
+  window: string;
+  lastCycle: { startedMs: number; finishedMs: number; error: string } | null;
+  removedRecords: number;
+  removedBlobs: number;
+  expiredTags: number;
+  scrub: { verifiedBytes: number; corruptBlobs: number; missingBlobs: number };
+}
+
+export const fetchClusterStatus = (signal: AbortSignal) =>
+  requestJson<ClusterStatus>('/v2/_hansa/cluster', { signal, timeoutMs: statusTimeoutMs });
+
+export const fetchMirrors = (signal: AbortSignal) =>
+  requestJson<{ upstreams: Upstream[] }>('/v2/_hansa/mirrors', { signal });
+
+export const fetchCollectionStatus = (signal: AbortSignal) =>
+  requestJson<CollectionStatus>('/v2/_hansa/gc', { signal });

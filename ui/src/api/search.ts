@@ -1,0 +1,215 @@
+// Queries of the GraphQL API. Sizes are decimal strings of bytes, and an unknown time is null.
+import { withQuery } from '../lib/router';
+import { formatReference, type Reference } from '../model/reference';
+import { ApiError, errorIn, request, requestJson } from './http';
+
+export type Kind = 'image' | 'chart' | 'artifact';
+export type SortOrder = 'RELEVANCE' | 'UPDATE_TIME' | 'PUSH_TIME' | 'ALPHABETIC_ASC' | 'DOWNLOADS' | 'STARS' | 'SIZE';
+
+export interface Platform {
+  Os: string;
+  Arch: string;
+}
+
+export interface Filter {
+  Os?: string[];
+  Arch?: string[];
+  Kind?: string;
+  HasToBeSigned?: boolean;
+  IsStarred?: boolean;
+  IsBookmarked?: boolean;
+}
+
+export interface PageRequest {
+  limit: number;
+  offset?: number;
+  sortBy: SortOrder;
+}
+
+export interface Page<T> {
+  items: T[];
+  total: number;
+}
+
+export interface RepositorySummary {
+  Name: string;
+  LastUpdated: string | null;
+  Size: string;
+  TagCount: number;
+  DownloadCount: number;
+  StarCount: number;
+  Platforms: Platform[] | null;
+  NewestImage: { Tag: string; Kind: Kind; Description: string; IsSigned: boolean } | null;
+}
+
+export interface Repository extends RepositorySummary {
+  IsStarred: boolean;
+  IsBookmarked: boolean;
+  Permissions: { Delete: boolean };
+  NewestImage:
+    | (RepositorySummary['NewestImage'] &
+        Record<'Licenses' | 'Vendor' | 'Authors' | 'Source' | 'Documentation', string>)
+    | null;
+}
+
+export interface ImageSummary {
+  RepoName: string;
+  Tag: string;
+  Digest: string;
+  Kind: Kind;
+  Size: string;
+  DownloadCount: number;
+  TaggedTimestamp: string | null;
+  IsSigned: boolean;
+  Manifests: { Digest: string; Size: string; Platform: Platform | null }[] | null;
+}
+
+export interface Image extends ImageSummary {
+  Description: string;
+  PushedBy: string;
+  PushTimestamp: string | null;
+  LastPullTimestamp: string | null;
+  IsDeletable: boolean;
+  SignatureInfo: { Tool: string; IsTrusted: boolean }[] | null;
+  /** `MaxSeverity` is empty if the image was not scanned. */
+  Vulnerabilities: { MaxSeverity: string; Count: number } | null;
+}
+
+export interface RelatedImage extends ImageSummary {
+  WithLayers: { Layers: { Digest: string }[] | null }[] | null;
+}
+
+export interface Catalog {
+  RepoCount: number;
+  TagCount: number;
+  Size: string;
+  Platforms: Platform[] | null;
+  IndexState: 'ready' | 'building' | 'rebuilding' | 'failing';
+  IndexReason: string | null;
+  IndexPercent: number | null;
+}
+
+/** `images` is set if the text names a tag or a digest, and `repositories` otherwise. */
+export interface SearchResults {
+  repositories: RepositorySummary[];
+  images: ImageSummary[];
+  total: number;
+}
+
+interface Paginated<T> {
+  Page: { TotalCount: number };
+  Results: T[];
+}
+
+const repositoryFields = `Name LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
+  NewestImage { Tag Kind Description IsSigned }`;
+const imageFields = `RepoName Tag Digest Kind Size DownloadCount TaggedTimestamp IsSigned
+  Manifests { Digest Size Platform { Os Arch } }`;
+
+/** Runs a query whose only field has the alias `result`. */
+async function graphql<T>(query: string, variables: object, signal: AbortSignal): Promise<T> {
+  const body = await requestJson<{ data: { result: T } | null }>('/v2/_zot/ext/search', {
+    method: 'POST',
+    body: { query, variables },
+    signal,
+  });
+  if (!body.data) throw errorIn(body, 200);
+  return body.data.result;
+}
+
+const pageOf = <T>({ Page, Results }: Paginated<T>): Page<T> => ({ items: Results, total: Page.TotalCount });
+
+export const fetchCatalog = (signal: AbortSignal) =>
+  graphql<Catalog>(
+    '{ result: Catalog { RepoCount TagCount Size Platforms { Os Arch } IndexState IndexReason IndexPercent } }',
+    {},
+    signal,
+  );
+
+/** Finds repositories by name, or images by "repository:tag", ":tag" or "sha256:digits". */
+export async function search(
+  text: string,
+  filter: Filter,
+  page: PageRequest,
+  signal: AbortSignal,
+): Promise<SearchResults> {
+  const found = await graphql<{
+    Page: { TotalCount: number };
+    Repos: RepositorySummary[] | null;
+    Images: ImageSummary[] | null;
+  }>(
+    `query ($text: String!, $filter: Filter, $page: PageInput) {
+      result: GlobalSearch(query: $text, filter: $filter, requestedPage: $page) {
+        Page { TotalCount } Repos { ${repositoryFields} } Images { ${imageFields} }
+      }
+    }`,
+    { text, filter, page },
+    signal,
+  );
+  return { repositories: found.Repos ?? [], images: found.Images ?? [], total: found.Page.TotalCount };
+}
+
+/** Returns null if the repository does not exist or the caller may not read it. */
+export const fetchRepository = (name: string, signal: AbortSignal) =>
+  graphql<Repository | null>(
+    `query ($name: String!) {
+      result: Repository(name: $name) {
+        ${repositoryFields} IsStarred IsBookmarked Permissions { Delete }
+        NewestImage { Licenses Vendor Authors Source Documentation }
+      }
+    }`,
+    { name },
+    signal,
+  );
+
+export const fetchTags = (repository: string, text: string, page: PageRequest, signal: AbortSignal) =>
+  graphql<Paginated<ImageSummary>>(
+    `query ($repository: String!, $text: String, $page: PageInput) {
+      result: Tags(repo: $repository, query: $text, requestedPage: $page) {
+        Page { TotalCount } Results { ${imageFields} }
+      }
+    }`,
+    { repository, text, page },
+    signal,
+  ).then(pageOf);
+
+/** Returns null if the search does not know the tag or digest, or the caller may not read it. */
+export async function fetchImage(reference: Reference, signal: AbortSignal): Promise<Image | null> {
+  try {
+    const image = await graphql<Image>(
+      `query ($image: String!) {
+        result: Image(image: $image) {
+          ${imageFields} Description PushedBy PushTimestamp LastPullTimestamp IsDeletable
+          SignatureInfo { Tool IsTrusted } Vulnerabilities { MaxSeverity Count }
+        }
+      }`,
+      { image: formatReference(reference) },
+      signal,
+    );
+    return image.Digest ? image : null;
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 'NOT_FOUND') return null;
+    throw error;
+  }
+}
+
+/** Lists the images that the manifest `digest` of `image` ("repository:tag") is built on, or that are built on it. */
+export const fetchRelated = (
+  list: 'BaseImageList' | 'DerivedImageList',
+  image: string,
+  digest: string,
+  page: PageRequest,
+  signal: AbortSignal,
+) =>
+  graphql<Paginated<RelatedImage>>(
+    `query ($image: String!, $digest: String, $page: PageInput) {
+      result: ${list}(image: $image, digest: $digest, requestedPage: $page) {
+        Page { TotalCount } Results { ${imageFields} WithLayers: Manifests { Layers { Digest } } }
+      }
+    }`,
+    { image, digest, page },
+    signal,
+  ).then(pageOf);
+
+export const toggleMark = (repo: string, action: 'toggleStar' | 'toggleBookmark') =>
+  request(withQuery('/v2/_zot/ext/userprefs', { action, repo }), { method: 'PUT' });

@@ -1,0 +1,37 @@
+import { deleteTag } from '../api/content';
+import { counted } from '../lib/format';
+import { refreshQueries } from '../lib/query';
+import { ConfirmDialog } from './Dialog';
+import { toast } from './Toasts';
+
+interface Props {
+  repository: string;
+  tags: string[];
+  onDeleted: () => void;
+  onClose: () => void;
+}
+
+export function DeleteTagsDialog({ repository, tags, onDeleted, onClose }: Props) {
+  const what = counted(tags.length, 'tag');
+  async function deleteAll() {
+    try {
+      for (const tag of tags) await deleteTag(repository, tag);
+      toast(`Deleted ${what}.`);
+      onDeleted();
+    } finally {
+      refreshQueries();
+    }
+  }
+  return (
+    <ConfirmDialog title={`Delete ${what} of ${repository}?`} verb="Delete" action={deleteAll} onClose={onClose}>
+      <ul class="chips">
+        {tags.map((tag) => (
+          <li key={tag} class="chip">
+            {tag}
+          </li>
+        ))}
+      </ul>
+      <p>Pulls of a deleted tag fail at once. Garbage collection later removes the content that nothing else uses.</p>
+    </ConfirmDialog>
+  );
+}

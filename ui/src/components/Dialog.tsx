@@ -1,0 +1,51 @@
+import type { ComponentChildren } from 'preact';
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { useAction } from '../lib/hooks';
+import { ErrorNotice } from './states';
+
+interface DialogProps {
+  title: string;
+  onClose: () => void;
+  children: ComponentChildren;
+}
+
+/** A modal dialog, which is open while it is rendered. The browser confines the focus to it and restores it later. */
+export function Dialog({ title, onClose, children }: DialogProps) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const titleId = useId();
+  useLayoutEffect(() => {
+    const element = dialog.current!;
+    element.showModal();
+    return () => element.close();
+  }, []);
+  return (
+    <dialog ref={dialog} aria-labelledby={titleId} onClose={onClose}>
+      <h2 id={titleId}>{title}</h2>
+      {children}
+    </dialog>
+  );
+}
+
+/** Asks before an operation that cannot be undone. Stays open with the error if the operation fails. */
+export function ConfirmDialog({
+  verb,
+  action,
+  children,
+  ...dialog
+}: DialogProps & { verb: string; action: () => Promise<void> }) {
+  const { run, busy, error } = useAction(() => action().then(dialog.onClose));
+  return (
+    <Dialog {...dialog}>
+      {children}
+      <ErrorNotice error={error} />
+      <div class="dialog-actions">
+        <button class="button" autofocus onClick={dialog.onClose}>
+          Cancel
+        </button>
+        <button class="button danger" aria-disabled={busy} onClick={() => run()}>
+          {verb}
+        </button>
+      </div>
+    </Dialog>
+  );
+}

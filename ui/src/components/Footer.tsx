@@ -1,0 +1,13 @@
+import { useContext } from 'preact/hooks';
+import { ViewerContext } from '../lib/viewer';
+import { clusterOnly } from '../settings';
+import { Link } from './Link';
+
+export function Footer() {
+  return (
+    <footer class="site-footer">
+      <span>Hansa {useContext(ViewerContext)?.server.version}</span>
+      {!clusterOnly && <Link to="/about">Search syntax, keys and licences</Link>}
+    </footer>
+  );
+}

@@ -1,0 +1,106 @@
+// Rows of repositories and images, as the start page, the search and the related images show them.
+import type { ImageSummary, RepositorySummary } from '../api/search';
+import { compactText, counted, shortDigest, sizeText } from '../lib/format';
+import { paths } from '../lib/paths';
+import { platformNames } from '../model/manifest';
+import { KindEmblem, Platforms, RepositoryName, SignatureBadge, Time } from './display';
+import { Icon, type IconName } from './Icon';
+import { Link } from './Link';
+
+export const imagePath = (image: ImageSummary) => paths.image({ repository: image.RepoName, tag: image.Tag });
+export const imagePlatforms = (image: ImageSummary) =>
+  platformNames((image.Manifests ?? []).map(({ Platform }) => Platform));
+
+/** Returns what one pull transfers, which for an index is a range over its platforms. */
+export function pullSizeText(image: ImageSummary): string {
+  const sizes = (image.Manifests ?? [])
+    .filter(({ Platform }) => platformNames([Platform]).length)
+    .map(({ Size }) => Number(Size));
+  if (sizes.length === 0) return sizeText(image.Size);
+  const [least, most] = [sizeText(Math.min(...sizes)), sizeText(Math.max(...sizes))];
+  if (least === most) return most;
+  const [figure, unit] = least.split(' ');
+  return `${most.endsWith(` ${unit}`) ? figure : least}–${most}`;
+}
+
+export function Count({ icon, count, unit }: { icon: IconName; count: number; unit: string }) {
+  return (
+    <span class="count" title={counted(count, unit)}>
+      <Icon name={icon} />
+      {compactText(count)}
+      <span class="visually-hidden"> {count === 1 ? unit : `${unit}s`}</span>
+    </span>
+  );
+}
+
+function RepositoryRow({ repository }: { repository: RepositorySummary }) {
+  const newest = repository.NewestImage;
+  return (
+    <li class="row">
+      <KindEmblem kind={newest?.Kind} />
+      <div class="row-main">
+        <div class="row-title">
+          <Link to={paths.repository(repository.Name)}>
+            <RepositoryName name={repository.Name} />
+          </Link>
+          {newest?.IsSigned && <SignatureBadge />}
+        </div>
+        {newest?.Description && <p class="row-description">{newest.Description}</p>}
+        <div class="row-meta">
+          <Count icon="tag" count={repository.TagCount} unit="tag" />
+          <Count icon="download" count={repository.DownloadCount} unit="pull" />
+          {repository.StarCount > 0 && <Count icon="star" count={repository.StarCount} unit="star" />}
+          <Platforms names={platformNames(repository.Platforms)} />
+        </div>
+      </div>
+      <div class="row-side">
+        <Time time={repository.LastUpdated} />
+        <span>{sizeText(repository.Size)}</span>
+      </div>
+    </li>
+  );
+}
+
+function ImageRow({ image }: { image: ImageSummary }) {
+  return (
+    <li class="row">
+      <KindEmblem kind={image.Kind} />
+      <div class="row-main">
+        <div class="row-title">
+          <Link to={imagePath(image)}>
+            <RepositoryName name={image.RepoName} />:{image.Tag}
+          </Link>
+          {image.IsSigned && <SignatureBadge />}
+        </div>
+        <div class="row-meta">
+          <code>{shortDigest(image.Digest)}</code>
+          <Count icon="download" count={image.DownloadCount} unit="pull" />
+          <Platforms names={imagePlatforms(image)} />
+        </div>
+      </div>
+      <div class="row-side">
+        <Time time={image.TaggedTimestamp} />
+        <span>{pullSizeText(image)}</span>
+      </div>
+    </li>
+  );
+}
+
+export function ResultList({
+  repositories = [],
+  images = [],
+}: {
+  repositories?: RepositorySummary[];
+  images?: ImageSummary[];
+}) {
+  return (
+    <ul class="rows">
+      {repositories.map((repository) => (
+        <RepositoryRow key={repository.Name} repository={repository} />
+      ))}
+      {images.map((image) => (
+        <ImageRow key={imagePath(image)} image={image} />
+      ))}
+    </ul>
+  );
+}

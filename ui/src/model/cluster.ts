@@ -1,0 +1,79 @@
+// Derives what the cluster page says from the status of a cluster.
+import type { ClusterStatus, Member, MetadataStatus, Samples } from '../api/operations';
+import { counted, durationText, sizeText, sum } from '../lib/format';
+
+export const samplesPerChart = 120;
+
+export type Tone = 'good' | 'warn' | 'bad' | 'quiet';
+
+export const rateText = (rate: number | null) => (rate === null ? 'unknown' : `${sizeText(rate)}/s`);
+
+/** A single node has no external metadata store and no replication watermark. */
+export const isSingle = (status: ClusterStatus) =>
+  status.members.length === 1 && Object.keys(status.metadata ?? {}).length === 0;
+
+export function aliveText(status: ClusterStatus): string {
+  const alive = status.members.filter((member) => member.alive).length;
+  return isSingle(status) ? 'single node' : `${alive} of ${status.members.length} alive`;
+}
+
+/** Returns the name of the service that stores a cluster's metadata. */
+export function engineOf(metadata: MetadataStatus): string {
+  if (metadata.kind === 'log') return `commit log at ${metadata.location}`;
+  return metadata.version ? `etcd ${metadata.version}` : 'etcd';
+}
+
+/** Returns the name by which operators know a member, which is usually its host. */
+export const nameOf = (status: ClusterStatus, id: string) =>
+  status.members.find((member) => member.id === id)?.name ?? id;
+
+export function contentOf(status: ClusterStatus, member: Member): { tone: Tone; text: string; detail?: string } {
+  if (isSingle(status)) return { tone: 'good', text: 'complete' };
+  if (member.role === 'stateless') return { tone: 'quiet', text: 'cache only' };
+  const pending = member.repair?.pending ?? 0;
+  const missing = pending > 0 ? `${counted(pending, 'blob')} missing` : '';
+  if (!member.in_layout) return { tone: 'quiet', text: 'none', detail: 'stores no replicas' };
+  if (!member.alive) return { tone: 'bad', text: 'unavailable', detail: 'the member is down' };
+  if (!member.watermark) return { tone: 'warn', text: 'unknown', detail: 'no replication progress reported yet' };
+  if (!member.watermark.full) return { tone: 'warn', text: 'backfilling', detail: missing };
+  const lacks = member.watermark.exceptions ?? 0;
+  if (lacks > 0) return { tone: 'bad', text: `lacks ${counted(lacks, 'blob')}`, detail: 'no member could supply them' };
+  // The member has finished its backfill and may be fetching recent pushes.
+  return { tone: 'good', text: pending > 0 ? 'catching up' : 'complete', detail: missing };
+}
+
+export function repairText(status: ClusterStatus, member: Member): string {
+  const { repair } = member;
+  const content = contentOf(status, member);
+  if (!member.alive || !repair?.pending) return [content.text, content.detail].filter(Boolean).join(': ');
+  let text = `${counted(repair.pending, 'blob')} missing`;
+  if (repair.pending_bytes) text += ` (${sizeText(repair.pending_bytes)})`;
+  if (repair.fetched_bytes) text += `, ${sizeText(repair.fetched_bytes)} fetched since startup`;
+  const left = repair.seconds_left;
+  return text + (typeof left === 'number' ? `, about ${durationText(left)} left` : ', time left unknown');
+}
+
+export const known = (samples: Samples) => samples.filter((sample) => sample !== null);
+
+export function trafficOf(status: ClusterStatus) {
+  return (status.history?.members ?? []).map(({ id, sent, received }) => ({
+    id,
+    sent: sent.slice(-samplesPerChart),
+    received: received.slice(-samplesPerChart),
+  }));
+}
+
+/** Adds series that are aligned at their newest sample. A sum is null if all its samples are unknown. */
+export function sumOfSeries(series: Samples[]): Samples {
+  const length = Math.max(0, ...series.map((samples) => samples.length));
+  return Array.from({ length }, (_, index) => {
+    const values = known(series.map((samples) => samples[samples.length - length + index] ?? null));
+    return values.length ? sum(values) : null;
+  });
+}
+
+/** Returns the mean of the known values among the last two samples, or null if there are none. */
+export function currentRate(samples: Samples): number | null {
+  const values = known(samples.slice(-2));
+  return values.length ? sum(values) / values.length : null;
+}

@@ -1,0 +1,96 @@
+import type { ClusterStatus } from '../../api/operations';
+import { Tile } from '../../components/display';
+import { counted, sum } from '../../lib/format';
+import {
+  aliveText,
+  contentOf,
+  currentRate,
+  engineOf,
+  isSingle,
+  known,
+  rateText,
+  sumOfSeries,
+  trafficOf,
+} from '../../model/cluster';
+
+function ContentTile({ status }: { status: ClusterStatus }) {
+  if (status.bucket) {
+    const stores = status.bucket.stores ?? [];
+    const failing = stores.some((store) => !store.reachable);
+    return (
+      <Tile
+        id="tile-content"
+        name="Content"
+        tone={failing ? 'bad' : 'good'}
+        detail={stores.map((store) => store.location).join(', ')}
+      >
+        {failing ? 'bucket fails' : 'in the bucket'}
+      </Tile>
+    );
+  }
+  const tones = status.members.map((member) => contentOf(status, member).tone);
+  const worst = (['bad', 'warn'] as const).find((tone) => tones.includes(tone)) ?? 'good';
+  const pending = sum(status.members.map((member) => member.repair?.pending ?? 0));
+  const detail = `each push is written to at least ${counted(status.layout?.write_copies ?? 0, 'replica')}`;
+  return (
+    <Tile id="tile-content" name="Content" tone={worst} detail={detail}>
+      {pending > 0 ? `${counted(pending, 'blob')} missing` : worst === 'good' ? 'complete' : 'under-replicated'}
+    </Tile>
+  );
+}
+
+function TrafficTile({
+  status,
+  name,
+  direction,
+}: {
+  status: ClusterStatus;
+  name: string;
+  direction: 'sent' | 'received';
+}) {
+  const samples = sumOfSeries(trafficOf(status).map((member) => member[direction]));
+  return (
+    <Tile name={name} detail={`peak ${rateText(Math.max(0, ...known(samples)))}`}>
+      {samples.length ? rateText(currentRate(samples)) : 'not yet known'}
+    </Tile>
+  );
+}
+
+function MetadataTile({ status }: { status: ClusterStatus }) {
+  if (isSingle(status))
+    return (
+      <Tile name="Metadata" tone="good" detail={`revision ${status.revision ?? 0}`}>
+        on this node
+      </Tile>
+    );
+  const metadata = status.metadata ?? {};
+  return (
+    <Tile
+      name="Metadata"
+      tone={metadata.reachable ? 'good' : 'bad'}
+      detail={metadata.kind === 'log' ? 'commit log' : engineOf(metadata)}
+    >
+      {metadata.reachable ? 'reachable' : 'unreachable'}
+    </Tile>
+  );
+}
+
+export function ClusterTiles({ status }: { status: ClusterStatus }) {
+  const draining = status.members.filter((member) => member.state === 'draining').length;
+  return (
+    <dl class="tiles">
+      <Tile
+        id="tile-members"
+        name="Members"
+        tone={status.members.every((member) => member.alive) ? 'good' : 'bad'}
+        detail={draining > 0 && `${draining} draining`}
+      >
+        {aliveText(status)}
+      </Tile>
+      <ContentTile status={status} />
+      <TrafficTile status={status} name="Sent now" direction="sent" />
+      <TrafficTile status={status} name="Received now" direction="received" />
+      <MetadataTile status={status} />
+    </dl>
+  );
+}

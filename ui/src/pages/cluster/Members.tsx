@@ -1,0 +1,105 @@
+// The live state of the cluster, as the node that serves the page sees it.
+import { useState } from 'preact/hooks';
+import type { ClusterStatus } from '../../api/operations';
+import { Loading, Notice } from '../../components/states';
+import { durationText } from '../../lib/format';
+import { useInterval, useTitle } from '../../lib/hooks';
+import { paths } from '../../lib/paths';
+import { aliveText, isSingle, nameOf } from '../../model/cluster';
+import { clusterOnly, prefix } from '../../settings';
+import { ClusterTiles } from './ClusterTiles';
+import { MemberTable } from './MemberTable';
+import { Metadata } from './Metadata';
+import { Replication } from './Replication';
+import { Throughput } from './Throughput';
+import { useClusterStatus, type Poll } from './useClusterStatus';
+
+function Freshness({ poll: { receivedAt, failure } }: { poll: Poll }) {
+  const [now, setNow] = useState(Date.now());
+  useInterval(() => setNow(Date.now()), 1000);
+  if (!receivedAt) return <p class="dotted quiet">{failure ? 'no data' : 'connecting'}</p>;
+  const seconds = (now - receivedAt) / 1000;
+  const age = seconds < 1 ? 'just now' : `${durationText(seconds)} ago`;
+  return (
+    <p class={`dotted ${failure ? 'bad' : 'good'}`}>
+      {failure ? 'stale' : 'live'}, updated {age}
+    </p>
+  );
+}
+
+function ConnectionNotice({ poll: { receivedAt, failure } }: { poll: Poll }) {
+  if (!failure) return null;
+  // Without the login page, loading this page again makes the browser ask for the password.
+  const login = prefix + (clusterOnly ? '/cluster' : paths.login('/cluster'));
+  return (
+    <Notice tone="bad">
+      <p id="connection">
+        <strong>{failure.message}</strong>{' '}
+        {receivedAt && `The data below is from ${new Date(receivedAt).toLocaleTimeString()}.`}{' '}
+        {failure.needsLogin && <a href={login}>Log in</a>}
+      </p>
+    </Notice>
+  );
+}
+
+function Alarms({ status }: { status: ClusterStatus }) {
+  const { degraded = [], drift = [] } = status;
+  if (degraded.length + drift.length === 0) return null;
+  const names = (ids: string[]) => ids.map((id) => nameOf(status, id)).join(', ');
+  return (
+    <Notice tone="warn">
+      <div id="alarms">
+        <h2>Needs attention</h2>
+        <ul id="degraded">
+          {degraded.map((text) => (
+            <li key={text}>{text}</li>
+          ))}
+        </ul>
+        {drift.length > 0 && (
+          <div id="drift">
+            <h3>Settings that differ between members</h3>
+            <ul>
+              {drift.map(({ rule, groups }) => (
+                <li key={rule}>
+                  {rule}: {groups.map(names).join(' | ')}
+                </li>
+              ))}
+            </ul>
+          </div>
+        )}
+      </div>
+    </Notice>
+  );
+}
+
+export function Members() {
+  const poll = useClusterStatus();
+  const { status, failure } = poll;
+  const state = failure ? (failure.needsLogin ? 'login' : 'stale') : status ? 'live' : 'connecting';
+  useTitle(status ? `Cluster: ${aliveText(status)}` : 'Cluster');
+  return (
+    <div id="cluster" class="stack" data-state={state}>
+      <div class="page-head">
+        <div>
+          <h1 id="title">
+            {status && isSingle(status) ? 'Single node' : `Cluster ${status?.cluster?.slice(0, 12) ?? ''}`}
+          </h1>
+          {status && <p class="subtitle">as seen by {nameOf(status, status.self)}</p>}
+        </div>
+        <Freshness poll={poll} />
+      </div>
+      <ConnectionNotice poll={poll} />
+      {state === 'connecting' && <Loading />}
+      {status && (
+        <div class="stack cluster-data">
+          <Alarms status={status} />
+          <ClusterTiles status={status} />
+          <MemberTable status={status} />
+          <Throughput status={status} />
+          {!status.bucket && <Replication status={status} />}
+          <Metadata status={status} />
+        </div>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,79 @@
+import { blobPath } from '../../api/content';
+import { Digest } from '../../components/Copy';
+import { Card, PropertyCard, Table } from '../../components/display';
+import { Icon } from '../../components/Icon';
+import { Link } from '../../components/Link';
+import { EmptyState } from '../../components/states';
+import { shortDigest, sizeText } from '../../lib/format';
+import { paths } from '../../lib/paths';
+import { artifactName, typeOf, type Descriptor } from '../../model/manifest';
+import { isDigest } from '../../model/reference';
+import { prefix } from '../../settings';
+import type { ImageProps } from './ImageTabs';
+
+function FileRow({ repository, file, isManifest }: { repository: string; file: Descriptor; isManifest: boolean }) {
+  const { digest } = file;
+  const name = file.annotations.get('org.opencontainers.image.title') || file.platform || shortDigest(digest);
+  return (
+    <tr>
+      <th scope="row">
+        {isManifest ? <Link to={paths.image({ repository, digest })}>{name}</Link> : name}
+        <code class="detail">{file.mediaType}</code>
+      </th>
+      <td class="wide-only">
+        <Digest digest={digest} />
+      </td>
+      <td class="number">{sizeText(file.size)}</td>
+      <td class="control">
+        {isDigest(digest) && !isManifest && (
+          <a
+            class="icon-button"
+            href={prefix + blobPath(repository, digest)}
+            download={name}
+            aria-label={`Download ${name}`}
+            title="Download"
+          >
+            <Icon name="download" />
+          </a>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+/** The content of an artifact: its files or, if it is an index, its manifests. */
+export function Files({ reference, variant: { manifest } }: ImageProps) {
+  const type = typeOf(manifest);
+  const isIndex = manifest.children.length > 0;
+  const files = isIndex ? manifest.children : manifest.layers;
+  return (
+    <>
+      <Card title={isIndex ? 'Index' : artifactName(type)} aside={<code class="quiet">{type}</code>}>
+        {files.length === 0 ? (
+          <EmptyState icon="artifact" title="This artifact has no files" />
+        ) : (
+          <Table label="Table of files">
+            <thead>
+              <tr>
+                <th scope="col">Name</th>
+                <th scope="col" class="wide-only">
+                  Digest
+                </th>
+                <th scope="col" class="number">
+                  Size
+                </th>
+                <td />
+              </tr>
+            </thead>
+            <tbody>
+              {files.map((file, index) => (
+                <FileRow key={index} repository={reference.repository} file={file} isManifest={isIndex} />
+              ))}
+            </tbody>
+          </Table>
+        )}
+      </Card>
+      <PropertyCard title="Annotations" properties={manifest.annotations} />
+    </>
+  );
+}

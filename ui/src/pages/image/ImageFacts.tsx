@@ -1,0 +1,94 @@
+import type { Target, Variant } from '../../api/artifact';
+import type { Image } from '../../api/search';
+import { Digest } from '../../components/Copy';
+import { Tile, Time } from '../../components/display';
+import { counted, dateOf, numberText, sizeText, sum } from '../../lib/format';
+import { parseImageConfig } from '../../model/imageConfig';
+
+function SignatureTile({ image }: { image: Image }) {
+  if (!image.IsSigned)
+    return (
+      <Tile name="Signature" tone="quiet">
+        None
+      </Tile>
+    );
+  const signatures = image.SignatureInfo ?? [];
+  const tools = [...new Set(signatures.map(({ Tool }) => Tool))].join(', ');
+  if (signatures.some(({ IsTrusted }) => IsTrusted))
+    return (
+      <Tile name="Signature" tone="good" detail={tools}>
+        Trusted
+      </Tile>
+    );
+  return (
+    <Tile name="Signature" detail={[tools, 'not verified'].filter(Boolean).join(', ')}>
+      Attached
+    </Tile>
+  );
+}
+
+function VulnerabilityTile({ scan }: { scan: Image['Vulnerabilities'] | undefined }) {
+  // Without a scan the count is zero too, which must not look like a clean result.
+  if (!scan?.MaxSeverity)
+    return (
+      <Tile name="Vulnerabilities" tone="quiet">
+        Not scanned
+      </Tile>
+    );
+  return (
+    <Tile name="Vulnerabilities" detail={scan.Count > 0 && `worst: ${scan.MaxSeverity.toLowerCase()}`}>
+      {numberText(scan.Count)} found
+    </Tile>
+  );
+}
+
+export function ImageFacts({ target, variant }: { target: Target; variant: Variant }) {
+  const { summary } = target;
+  const { manifest, kind } = variant;
+  const config = parseImageConfig(variant.config);
+  const created = manifest.annotations.get('org.opencontainers.image.created') ?? config.created;
+  const parts = [
+    counted(manifest.layers.length, kind === 'image' ? 'layer' : 'file'),
+    manifest === target.manifest && config.platform,
+  ];
+  return (
+    <dl class="tiles">
+      <Tile name="Size" detail={parts.filter(Boolean).join(', ')}>
+        {sizeText(sum(manifest.layers.map(({ size }) => size)) + (manifest.config?.size ?? 0))}
+      </Tile>
+      {summary ? (
+        <>
+          <Tile name="Pushed" detail={summary.PushedBy && `by ${summary.PushedBy}`}>
+            <Time time={summary.TaggedTimestamp ?? summary.PushTimestamp} />
+          </Tile>
+          <Tile
+            name="Pulls"
+            detail={
+              dateOf(summary.LastPullTimestamp) && (
+                <>
+                  last <Time time={summary.LastPullTimestamp} />
+                </>
+              )
+            }
+          >
+            {numberText(summary.DownloadCount)}
+          </Tile>
+          <SignatureTile image={summary} />
+        </>
+      ) : null}
+      {kind === 'image' && <VulnerabilityTile scan={summary?.Vulnerabilities} />}
+      <Tile
+        name={target.manifest.children.length ? 'Digest of the index' : 'Digest'}
+        detail={
+          dateOf(created) && (
+            <>
+              built <Time time={created} />
+            </>
+          )
+        }
+      >
+        <Digest digest={target.manifest.digest} />
+      </Tile>
+    </dl>
+  );
+}

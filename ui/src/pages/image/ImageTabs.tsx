@@ -1,0 +1,54 @@
+import type { ComponentChildren } from 'preact';
+import type { Target, Variant } from '../../api/artifact';
+import { Tabs } from '../../components/navigation';
+import { changedQuery, chosen, useLocation } from '../../lib/router';
+import type { Reference } from '../../model/reference';
+import { ChartDetails } from './ChartDetails';
+import { Configuration } from './Configuration';
+import { Documents } from './Documents';
+import { Files } from './Files';
+import { Layers } from './Layers';
+import { ReferrerTree } from './ReferrerTree';
+import { RelatedImages } from './RelatedImages';
+
+/** What the sections of the page show. `variant` is the chosen platform if `target` is an index. */
+export interface ImageProps {
+  reference: Reference;
+  target: Target;
+  variant: Variant;
+}
+
+const sections = {
+  layers: { label: 'Layers', Content: Layers },
+  configuration: { label: 'Configuration', Content: Configuration },
+  related: { label: 'Base and derived', Content: RelatedImages },
+  chart: { label: 'Chart', Content: ChartDetails },
+  files: { label: 'Files', Content: Files },
+  referrers: { label: 'Referrers', Content: ReferrerTree },
+  manifest: { label: 'Manifest', Content: Documents },
+} satisfies Record<string, { label: string; Content: (props: ImageProps) => ComponentChildren }>;
+
+function sectionsOf({ reference, variant }: ImageProps): (keyof typeof sections)[] {
+  if (variant.kind === 'chart') return ['chart', 'files', 'referrers', 'manifest'];
+  if (variant.kind === 'artifact') return ['files', 'referrers', 'manifest'];
+  // The search finds related images only for a tag.
+  return ['layers', 'configuration', ...(reference.tag ? (['related'] as const) : []), 'referrers', 'manifest'];
+}
+
+export function ImageTabs(props: ImageProps) {
+  const names = sectionsOf(props);
+  const offered = Object.fromEntries(names.map((name) => [name, sections[name]]));
+  const current = chosen(useLocation().query.get('tab'), offered);
+  const { Content } = offered[current]!;
+  const tabs = names.map((name) => ({
+    label: sections[name].label,
+    to: changedQuery({ tab: name === names[0] ? undefined : name }),
+    current: name === current,
+  }));
+  return (
+    <>
+      <Tabs label="Details" tabs={tabs} />
+      <Content {...props} />
+    </>
+  );
+}

@@ -1,0 +1,124 @@
+// The signatures, SBOMs and other artifacts that are attached to an image, and those attached to them.
+import { fetchReferrers } from '../../api/content';
+import { Card, Time } from '../../components/display';
+import { Icon } from '../../components/Icon';
+import { Link } from '../../components/Link';
+import { Async } from '../../components/states';
+import { shortDigest } from '../../lib/format';
+import { paths } from '../../lib/paths';
+import { useQuery } from '../../lib/query';
+import { artifactName, attestedDigest, type Descriptor } from '../../model/manifest';
+import type { ImageProps } from './ImageTabs';
+
+// Each referrer costs a request. The page of a referrer shows what these limits omit.
+const maxDepth = 3;
+const maxExpandedReferrers = 30;
+
+interface Referrer {
+  digest: string;
+  type: string;
+  created?: string;
+  children: Referrer[];
+}
+
+interface Walk {
+  repository: string;
+  signal: AbortSignal;
+  expanded: number;
+  complete: boolean;
+}
+
+async function fetchTree(walk: Walk, digest: string, depth = 1): Promise<Referrer[]> {
+  const { items, more } = await fetchReferrers(walk.repository, digest, walk.signal);
+  if (more) walk.complete = false;
+  return Promise.all(
+    items.map(async (item) => {
+      const expand = depth < maxDepth && walk.expanded++ < maxExpandedReferrers;
+      if (!expand) walk.complete = false;
+      return {
+        digest: item.digest,
+        type: item.artifactType || item.mediaType,
+        created: item.annotations.get('org.opencontainers.image.created'),
+        children: expand ? await fetchTree(walk, item.digest, depth + 1) : [],
+      };
+    }),
+  );
+}
+
+function Branch({ repository, referrers }: { repository: string; referrers: Referrer[] }) {
+  if (referrers.length === 0) return null;
+  return (
+    <ul>
+      {referrers.map(({ digest, type, created, children }) => (
+        <li key={digest}>
+          <div class="tree-node">
+            <Icon name={/signature|Sigstore/.test(artifactName(type)) ? 'signature' : 'artifact'} />
+            <Link to={paths.image({ repository, digest })}>{artifactName(type)}</Link>
+            <code class="quiet">{type}</code>
+            <span class="tree-side">
+              <Time time={created} otherwise="" /> <code>{shortDigest(digest)}</code>
+            </span>
+          </div>
+          <Branch repository={repository} referrers={children} />
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function Subject({
+  repository,
+  label,
+  digest,
+  siblings,
+}: {
+  repository: string;
+  label: string;
+  digest: string;
+  siblings: Descriptor[];
+}) {
+  const tree = useQuery(['referrers', repository, digest], async (signal) => {
+    const walk = { repository, signal, expanded: 0, complete: true };
+    return { referrers: await fetchTree(walk, digest), complete: walk.complete };
+  });
+  // BuildKit lists its attestations in the index instead of giving them a subject.
+  const attestations = siblings
+    .filter((child) => attestedDigest(child) === digest)
+    .map((child) => ({ digest: child.digest, type: 'attestation-manifest', children: [] }));
+  return (
+    <div class="tree">
+      <div class="tree-node">
+        <Icon name="image" />
+        <strong>{label}</strong>
+        <code class="tree-side">{shortDigest(digest)}</code>
+      </div>
+      <Async query={tree}>
+        {({ referrers, complete }) => (
+          <>
+            <Branch repository={repository} referrers={[...referrers, ...attestations]} />
+            {referrers.length + attestations.length === 0 && <p class="quiet">It has no referrers.</p>}
+            {!complete && <p class="quiet">There may be more. Open a referrer to see what is attached to it.</p>}
+          </>
+        )}
+      </Async>
+    </div>
+  );
+}
+
+export function ReferrerTree({ reference: { repository, tag }, target, variant }: ImageProps) {
+  const { digest, children } = target.manifest;
+  const child = children.find((other) => other.digest === variant.manifest.digest);
+  return (
+    <Card title="Signatures, SBOMs and other referrers">
+      <Subject repository={repository} label={tag ?? 'This manifest'} digest={digest} siblings={[]} />
+      {child && (
+        <Subject
+          repository={repository}
+          label={child.platform || 'Chosen manifest'}
+          digest={child.digest}
+          siblings={children}
+        />
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,90 @@
+import { fetchRepository, type Repository } from '../../api/search';
+import { Card, Fact, KindEmblem, Platforms, RepositoryName, Time } from '../../components/display';
+import { Redirect, TextOrLink } from '../../components/Link';
+import { PullCommand } from '../../components/PullCommand';
+import { Async } from '../../components/states';
+import { numberText, sizeText } from '../../lib/format';
+import { useTitle } from '../../lib/hooks';
+import { paths } from '../../lib/paths';
+import { useQuery } from '../../lib/query';
+import { platformNames } from '../../model/manifest';
+import { NotFoundPage } from '../NotFoundPage';
+import { Marks } from './Marks';
+import { TagList } from './TagList';
+
+const maxPlatforms = 12;
+
+function About({ repository }: { repository: Repository }) {
+  const newest = repository.NewestImage;
+  const platforms = platformNames(repository.Platforms);
+  const labels = {
+    Source: newest?.Source,
+    Documentation: newest?.Documentation,
+    Licence: newest?.Licenses,
+    Vendor: newest?.Vendor,
+    Authors: newest?.Authors,
+  };
+  return (
+    <Card title="About">
+      <dl class="facts card-body">
+        <Fact name="Updated">
+          <Time time={repository.LastUpdated} />
+        </Fact>
+        <Fact name="Pulls">{numberText(repository.DownloadCount)}</Fact>
+        <Fact name="Size of all tags">{sizeText(repository.Size)}</Fact>
+        {platforms.length > 0 && (
+          <Fact name="Platforms">
+            <Platforms names={platforms} limit={maxPlatforms} />
+          </Fact>
+        )}
+        {Object.entries(labels).map(
+          ([name, text]) =>
+            text && (
+              <Fact key={name} name={name}>
+                <TextOrLink text={text} />
+              </Fact>
+            ),
+        )}
+      </dl>
+    </Card>
+  );
+}
+
+function RepositoryView({ repository }: { repository: Repository }) {
+  const newest = repository.NewestImage;
+  useTitle(repository.Name);
+  return (
+    <>
+      <div class="page-head">
+        <KindEmblem kind={newest?.Kind} />
+        <div>
+          <h1>
+            <RepositoryName name={repository.Name} />
+          </h1>
+          {newest?.Description && <p class="subtitle">{newest.Description}</p>}
+        </div>
+        <Marks repository={repository} />
+      </div>
+      {newest?.Tag && <PullCommand kind={newest.Kind} reference={{ repository: repository.Name, tag: newest.Tag }} />}
+      <div class="with-sidebar narrow">
+        <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} />
+        <About repository={repository} />
+      </div>
+    </>
+  );
+}
+
+function Missing({ name }: { name: string }) {
+  // zot's interface has the page of a tag at /image/REPOSITORY/tag/TAG.
+  const [, repository, tag] = /^(.+)\/tag\/([^/]+)$/.exec(name) ?? [];
+  return repository ? <Redirect to={paths.image({ repository, tag })} /> : <NotFoundPage name={name} />;
+}
+
+export function RepositoryPage({ name }: { name: string }) {
+  const query = useQuery(['repository', name], (signal) => fetchRepository(name, signal));
+  return (
+    <Async query={query}>
+      {(repository) => (repository ? <RepositoryView repository={repository} /> : <Missing name={name} />)}
+    </Async>
+  );
+}

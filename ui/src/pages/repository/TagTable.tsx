@@ -1,0 +1,97 @@
+import type { ImageSummary } from '../../api/search';
+import { CopyButton } from '../../components/Copy';
+import { Platforms, SignatureBadge, Table, Time } from '../../components/display';
+import { Link } from '../../components/Link';
+import { imagePath, imagePlatforms, pullSizeText } from '../../components/lists';
+import { preferredPullCommand } from '../../components/PullCommand';
+import { numberText, shortDigest } from '../../lib/format';
+import { kindNames } from '../../model/manifest';
+
+function TagRow({ image, checked, onToggle }: { image: ImageSummary; checked: boolean; onToggle: () => void }) {
+  const command = preferredPullCommand(image.Kind, { repository: image.RepoName, tag: image.Tag });
+  return (
+    <tr class={checked ? 'selected' : undefined}>
+      <td class="control">
+        <input type="checkbox" aria-label={`Select ${image.Tag}`} checked={checked} onChange={onToggle} />
+      </td>
+      <th scope="row">
+        <div class="row-title">
+          <Link to={imagePath(image)}>{image.Tag}</Link>
+          {image.IsSigned && <SignatureBadge />}
+        </div>
+        <code class="detail" title={image.Digest}>
+          {shortDigest(image.Digest)}
+        </code>
+      </th>
+      <td class="wide-only">
+        {image.Kind === 'image' ? (
+          <Platforms names={imagePlatforms(image)} limit={2} />
+        ) : (
+          <span class="quiet">{kindNames[image.Kind]}</span>
+        )}
+      </td>
+      <td class="number">{pullSizeText(image)}</td>
+      <td class="number wide-only">{numberText(image.DownloadCount)}</td>
+      <td class="number quiet">
+        <Time time={image.TaggedTimestamp} />
+      </td>
+      <td class="control wide-only">
+        <CopyButton text={command} what={`the pull command of ${image.Tag}`} />
+      </td>
+    </tr>
+  );
+}
+
+export function TagTable({
+  images,
+  checked,
+  onCheck,
+}: {
+  images: ImageSummary[];
+  checked: string[];
+  onCheck: (tags: string[]) => void;
+}) {
+  const all = images.length > 0 && images.every(({ Tag }) => checked.includes(Tag));
+  const toggle = (tag: string) =>
+    onCheck(checked.includes(tag) ? checked.filter((other) => other !== tag) : [...checked, tag]);
+  return (
+    <Table label="Table of tags">
+      <thead>
+        <tr>
+          <td class="control">
+            <input
+              type="checkbox"
+              aria-label="Select all tags on this page"
+              checked={all}
+              onChange={() => onCheck(all ? [] : images.map(({ Tag }) => Tag))}
+            />
+          </td>
+          <th scope="col">Tag</th>
+          <th scope="col" class="wide-only">
+            Platforms
+          </th>
+          <th scope="col" class="number">
+            Size
+          </th>
+          <th scope="col" class="number wide-only">
+            Pulls
+          </th>
+          <th scope="col" class="number">
+            Pushed
+          </th>
+          <td class="wide-only" />
+        </tr>
+      </thead>
+      <tbody>
+        {images.map((image) => (
+          <TagRow
+            key={image.Tag}
+            image={image}
+            checked={checked.includes(image.Tag)}
+            onToggle={() => toggle(image.Tag)}
+          />
+        ))}
+      </tbody>
+    </Table>
+  );
+}

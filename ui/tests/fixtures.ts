@@ -1,0 +1,72 @@
+import { test as base, expect, type Page } from '@playwright/test';
+import axe from 'axe-core';
+
+const passwords = { alice: 'alice-secret', bob: 'bob-sécret', carol: 'carol-secret' };
+export type User = keyof typeof passwords;
+
+export const basic = (user: string, password: string) =>
+  `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
+
+/** Every test fails on an uncaught error, a violation of the content security policy or a request to another host. */
+export const test = base.extend({
+  page: async ({ page, baseURL }, use) => {
+    const allowed = [baseURL, process.env.HANSA_PROVIDER].filter((url) => url !== undefined);
+    const problems: string[] = [];
+    page.on('pageerror', (error) => problems.push(error.message));
+    page.on('console', (message) => {
+      // The browser logs each response with an error status, which several tests cause on purpose.
+      if (message.type() === 'error' && !message.text().startsWith('Failed to load resource'))
+        problems.push(message.text());
+    });
+    page.on('request', (request) => {
+      if (!allowed.some((url) => request.url().startsWith(url))) problems.push(`request to ${request.url()}`);
+    });
+    await use(page);
+    expect(problems).toEqual([]);
+  },
+});
+
+/** Starts a session without the login page. */
+export async function startSession(page: Page, user: User) {
+  const headers = { Authorization: basic(user, passwords[user]), 'X-ZOT-API-CLIENT': 'zot-ui' };
+  await expect(await page.request.get('v2/', { headers })).toBeOK();
+}
+
+export async function submitLogin(page: Page, user: User, password = passwords[user]) {
+  await page.getByLabel('User name').fill(user);
+  await page.getByLabel('Password').fill(password);
+  await page.getByLabel('Password').press('Enter');
+}
+
+/** Checks the rules of axe in the light theme, and the contrast in the dark one, which differs only in its colours. */
+export async function expectAccessible(page: Page) {
+  await expect(page.locator('.loading')).toHaveCount(0);
+  if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe.source);
+  for (const colorScheme of ['light', 'dark'] as const) {
+    await page.emulateMedia({ colorScheme });
+    const options: axe.RunOptions = { resultTypes: ['violations'], preload: false };
+    if (colorScheme === 'dark') options.runOnly = ['color-contrast', 'link-in-text-block'];
+    const violations = await page.evaluate(async (options) => {
+      const { violations } = await (window as unknown as { axe: typeof axe }).axe.run(options);
+      return violations.flatMap(({ id, nodes }) =>
+        nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`),
+      );
+    }, options);
+    expect.soft(violations, `${page.url()} in the ${colorScheme} theme`).toEqual([]);
+  }
+}
+
+export async function expectToFitPhone(page: Page) {
+  const desktop = page.viewportSize()!;
+  await page.setViewportSize({ width: 360, height: 740 });
+  const overflow = await page.evaluate(
+    () => document.documentElement.scrollWidth - document.documentElement.clientWidth,
+  );
+  expect.soft(overflow, `${page.url()} scrolls sideways`).toBeLessThanOrEqual(0);
+  await page.setViewportSize(desktop);
+}
+
+export const heading = (page: Page) => page.getByRole('heading', { level: 1 });
+export const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true });
+export const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+export { expect };
