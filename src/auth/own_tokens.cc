@@ -1,5 +1,7 @@
 #include "auth/own_tokens.h"
 
+#include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -20,7 +22,11 @@ Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
     return unauthenticated_error("the password was changed while it was being checked");
   }
   claims.identity = {.user = identity.user, .groups = {}, .method = identity.method, .credential = identity.credential};
-  if (identity.method == Method::ldap && settings_.policy) claims.identity.groups = identity.groups;
+  if (identity.method == Method::ldap && settings_.policy) {
+    // A user may be in hundreds of groups, which would not fit.
+    std::ranges::copy_if(identity.groups, std::back_inserter(claims.identity.groups),
+                         [this](const std::string& group) { return settings_.policy->uses_group(group); });
+  }
   return claims;
 }
 

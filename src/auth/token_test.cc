@@ -146,9 +146,10 @@ TEST_F(OwnTokenTest, EndsWithItsSessionOrKeyAndKeepsTheKeysRestriction) {
   EXPECT_EQ(ask(token), "unauthenticated");
 }
 
-TEST_F(OwnTokenTest, CarriesTheDirectorysGroups) {
+TEST_F(OwnTokenTest, CarriesTheDirectorysGroupsThatThePolicyUses) {
   auto directory = std::make_shared<ScriptedVerifier>();
-  directory->groups = {"dev"};
+  directory->groups.assign(max_token / 10, "cn=unused,ou=groups");
+  directory->groups.emplace_back("dev");
   settings.verifiers = {directory};
   apply();
   EXPECT_TRUE(may(token_for(basic("bob:right")), repository("a", Action::remove)));
