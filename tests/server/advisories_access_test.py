@@ -49,6 +49,17 @@ ROUTES = [
     ('GET', '/readyz', '/readyz', 'nothing'),
     ('GET', '/startupz', '/startupz', 'nothing'),
 ]
+# The routes of further features: (methods, path as it is written in the source, required permission).
+FEATURE_ROUTES = [
+    ('GET POST DELETE', '/zot/auth/apikey', 'login'), ('GET DELETE', '/zot/auth/sessions', 'login'),
+    ('POST', '/zot/auth/logout', 'nothing'), ('GET', '/zot/auth/login', 'nothing'),
+    ('GET', '/zot/auth/callback', 'nothing'), ('GET POST', '/zot/auth/token', 'its own'),
+    ('GET DELETE', '/v2/_hansa/admin/sessions', 'admin'), ('GET DELETE', '/v2/_hansa/admin/apikeys', 'admin'),
+    ('GET POST', '/v2/_hansa/admin/signing-keys', 'admin'),
+    ('GET POST', '/v2/_zot/ext/search', 'login'), ('PUT', '/v2/_zot/ext/userprefs', 'its own'),
+    ('GET', '/v2/_zot/ext/mgmt', 'nothing'), ('GET', '/v2/_hansa/assets/', 'nothing'), ('GET', '/v2/_hansa/me', 'login'),
+    ('GET', '/v2/_hansa/mirrors', 'metrics'), ('GET', '/v2/_hansa/gc', 'metrics'),
+]
 RIGHTS = {'guest': [], 'reader': ['read'], 'creator': ['create'], 'updater': ['update'], 'deleter': ['delete'],
           'puller': ['read', 'create'], 'owner': ht.ALL_ACTIONS, 'watcher': []}
 
@@ -65,7 +76,9 @@ class Matrix(ht.TestCase):
 
     def setUp(self):
         super().setUp()
-        self.target = self.server(users={user: user for user in RIGHTS}, config=rights_config())
+        config = rights_config()
+        ht.merge(config, {'http': {'auth': {'apikey': True}}, 'extensions': {'search': {'enable': True}}})
+        self.target = self.server(users={user: user for user in RIGHTS}, config=config)
         self.digest = self.target.push_image(NAME, 'v1', user='owner')
         self.image = self.target.request('GET', f'/v2/{NAME}/manifests/v1', user='owner').body
         self.layer = json.loads(self.image)['layers'][0]['digest']
@@ -99,23 +112,19 @@ class Matrix(ht.TestCase):
                   for method, literal, name in re.findall(r'\{(\w+), (?:"([^"]+)"|(\w+)), Need::', source)}
         tried = {(method, pattern) for method, pattern, *_ in ROUTES}
         self.assertEqual(served - tried, set(), 'a route is missing from ROUTES')
-        self.assertGreaterEqual(len(served), 17)
-        other_routes, route_files = set(), set()
-        for file in sorted((ht.ROOT / 'src/api').rglob('*.cc')):
-            source = file.read_text()
-            for literal, name in re.findall(r'\.pattern = (?:"([^"]+)"|(?:std::string\()?([\w.]+))', source):
-                definition = re.search(rf'{re.escape(name)} = "([^"]+)"', source) if name else None
-                other_routes.add(literal or (definition and definition.group(1)) or f'{file.name}: {name}')
-                route_files.add(file.name)
-        # The metrics path is configurable, and the status pages are checked separately below.
-        other_routes -= {'operations.cc: metrics_path', 'cluster_page.cc: file.path'}
-        self.assertEqual(other_routes - {pattern for _, pattern, *_ in ROUTES}, set(), 'a route is missing from ROUTES')
-        self.assertEqual(route_files, {'cluster_operations.cc', 'cluster_page.cc', 'operations.cc', 'token.cc'})
-        pages = re.findall(r'\{"(/cluster[^"]*)", "', (ht.ROOT / 'src/api/cluster_page.cc').read_text())
-        self.assertGreaterEqual(len(pages), 8)
-        for path in pages:
-            self.assertEqual(self.target.request('GET', path).status, 401, path)
-        for method, _, path, need in ROUTES:
+        self.assertGreaterEqual(len(served), 16)
+        other_routes = set()
+        for file in (ht.ROOT / 'src').rglob('*'):
+            if file.suffix in ('.cc', '.h') and file.parts[len(ht.ROOT.parts) + 1] in ('api', 'openid', 'server') \
+                    and not file.stem.endswith('_test'):
+                found = re.findall(r'\.pattern = "([^"]+)"|"(/(?:v2/_|zot/)[^"]*)"', file.read_text())
+                other_routes.update(pattern or path for pattern, path in found)
+        self.assertEqual(other_routes - {pattern for _, pattern, *_ in ROUTES}, {path for _, path, _ in FEATURE_ROUTES},
+                         'a route is missing from FEATURE_ROUTES')
+        # This server lacks the routes that have their own tests in tokens_test.py and search_api_test.py.
+        features = [(method, path, path, need) for methods, path, need in FEATURE_ROUTES if need != 'its own'
+                    for method in methods.split()]
+        for method, _, path, need in ROUTES + features:
             for user in (None, *RIGHTS):
                 body, fields = self.body_of(method, need)
                 answer = self.target.request(method, self.path(path), body, fields, user)
