@@ -6,8 +6,8 @@
 // with the store. That happens without a cursor, when the feed's history no longer reaches the cursor, after the store
 // was restored or reloaded, and when the queue overflows. A slow job therefore never delays the store.
 //
-// Thread safety: has_processed() may be called from any thread. One task at a time may call the other methods. The
-// store must outlive the consumer.
+// Thread safety: has_processed() may be called from any thread. One task at a time may call the other methods. Only
+// start() uses the store, so the consumer may outlive it and report its last commits.
 #pragma once
 
 #include <cstddef>

@@ -296,6 +296,7 @@ io::Task<void> DiskNode::stop() {
   co_await io::blocking(io::Pool::metadata, std::move(close));
   if (etcd_store_) co_await etcd_store_->close();
   etcd_store_.reset();
+  co_await close_search();
   directory_.unlock();
 }
 

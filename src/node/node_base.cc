@@ -168,11 +168,9 @@ io::Task<void> NodeBase::end_work() {
     auto put = co_await io::with_deadline(maintenance::last_flush_limit, counters_->last_flush());
     if (!put) ports_.log.info("failed to save the latest pull counts", {{"error", put.error().message}});
   }
-  if (search_) co_await search_->stop();  // Its cursor should include the last commit.
 }
 
 void NodeBase::close_registry() {
-  search_.reset();
   maintenance_.reset();
   periodic_.reset();
   mirror_.reset();
@@ -180,6 +178,11 @@ void NodeBase::close_registry() {
   registry_.reset();
   plane_.reset();
   counters_.reset();
+}
+
+io::Task<void> NodeBase::close_search() {
+  if (search_) co_await search_->stop();
+  search_.reset();
 }
 
 io::Task<Result<std::string>> NodeBase::cluster_status() {

@@ -81,6 +81,8 @@ class NodeBase : public Node {
   io::Task<void> end_work();
   // Destroys the registry and its jobs, which releases their leases. The stores must still be open.
   void close_registry();
+  // Call it after the metadata store was closed, so that the cursor of the index includes the store's last commit.
+  io::Task<void> close_search();
 
   Ports ports_;
   Options options_;
@@ -95,13 +97,13 @@ class NodeBase : public Node {
   std::unique_ptr<mirror::Mirror> mirror_;
   std::unique_ptr<mirror::periodic::Periodic> periodic_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;
-  std::unique_ptr<search::Service> search_;
   io::TaskScope scope_;
   std::atomic<bool> running_ = false;  // From the end of open() until stop().
 
  private:
   void open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster);
 
+  std::unique_ptr<search::Service> search_;
   // These close before scope_, in which the blob plane works.
   io::TaskScope mirror_scope_;
   std::optional<io::TaskScope> periodic_scope_;  // Set by start_periodic_sync().

@@ -70,7 +70,9 @@ Result<IndexView> Index::view() {
   const MutexLock commit_lock(commit_mutex_);
   IndexView view{.file = file(), .read = nullptr, .table = table()};
   if (!view.file) return not_open();
-  HANSA_TRY(view.read, view.file->read());
+  auto read = view.file->read();
+  if (!read && read.error().code == ErrorCode::corrupt) view.file->note_damage();
+  HANSA_TRY(view.read, std::move(read));
   return view;
 }
 

@@ -174,6 +174,13 @@ Result<std::optional<jobs::FeedCursor>> IndexWriter::cursor() {
   return index.file->cursor();
 }
 
+Result<void> IndexWriter::store_cursor(const jobs::FeedCursor& cursor) {
+  return index_.write([&cursor](IndexFile& file) -> Result<Table::Changes> {
+    HANSA_CHECK(file.set_cursor(cursor));
+    return Table::Changes();
+  });
+}
+
 Result<std::uint64_t> IndexWriter::count_incomplete() {
   HANSA_TRY(const IndexView index, index_.view());
   return RowReader(index.read->connection()).count_retries();

@@ -67,6 +67,7 @@ class IndexWriter {
   // Writes the update and the cursor in one transaction.
   Result<void> apply(const Update& update, const std::optional<jobs::FeedCursor>& cursor);
   Result<std::optional<jobs::FeedCursor>> cursor();
+  Result<void> store_cursor(const jobs::FeedCursor& cursor);  // Does not use the catalog.
 
   Result<std::uint64_t> count_incomplete();
   // Returns the manifests whose content is due for another attempt.

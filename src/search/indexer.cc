@@ -39,6 +39,16 @@ Indexer::Indexer(const Ports& ports, Index& index, bool own_thread)
       feed_(ports.store, affects_index),
       build_began_(ports.clock.monotonic()) {}
 
+// Damage is noted on the thread, because a later call may already have replaced the file.
+template <class Work>
+io::Task<std::invoke_result_t<Work&>> Indexer::on_thread(Work work) {
+  return thread_.run([this, work = std::move(work)] {
+    auto result = work();
+    if (!result && result.error().code == ErrorCode::corrupt) index_.note_damage();
+    return result;
+  });
+}
+
 void Indexer::run(io::TaskScope& scope) {
   scope.spawn("search index", follow_loop());
   scope.spawn("search index retries", retry_loop());
@@ -54,7 +64,6 @@ io::Task<void> Indexer::follow_loop() {
       set_failure(std::nullopt);
       continue;
     }
-    if (done.error().code == ErrorCode::corrupt) index_.note_damage();
     if (backoff >= min_reported_backoff && !context.cancelled()) set_failure(done.error().message);
     if (!co_await io::sleep_for(backoff)) break;
     backoff = std::min(2 * backoff, max_backoff);
@@ -64,7 +73,7 @@ io::Task<void> Indexer::follow_loop() {
 // Changes and a build take turns, so that a new push is found even during a long build.
 io::Task<Result<void>> Indexer::step() {
   auto open = [this] { return ensure_open(); };
-  HANSA_CO_CHECK(co_await thread_.run(std::move(open)));
+  HANSA_CO_CHECK(co_await on_thread(std::move(open)));
   const jobs::FeedBatch batch = feed_.peek(max_step_keys);
   if (batch.rescan) begin_build("the index had missed changes of the catalog", true);
   if (!batch.keys.empty()) {
@@ -73,7 +82,8 @@ io::Task<Result<void>> Indexer::step() {
   feed_.acknowledge(batch);
   if (phase_ != Phase::done) co_return co_await build_step();
   if (must_compare_) {
-    HANSA_CO_CHECK(co_await update({}, batch.cursor));
+    auto store = [&] { return writer_.store_cursor(batch.cursor); };
+    HANSA_CO_CHECK(co_await on_thread(std::move(store)));
     must_compare_ = false;
   }
   finish_build();
@@ -119,7 +129,7 @@ io::Task<Result<void>> Indexer::build_step() {
     if (phase_ == Phase::load_entries) return writer_.load_entries(position_);
     return writer_.compare(phase_ == Phase::compare_tags ? tag_keys : manifest_keys, position_);
   };
-  HANSA_CO_TRY(auto found, co_await thread_.run(std::move(advance)));
+  HANSA_CO_TRY(auto found, co_await on_thread(std::move(advance)));
   if (!found.keys.empty()) HANSA_CO_CHECK(co_await update(std::move(found.keys), std::nullopt));
   position_ = found.next.value_or("");
   if (found.next) co_return Result<void>{};
@@ -143,10 +153,10 @@ void Indexer::finish_build() {
 
 io::Task<Result<void>> Indexer::update(std::vector<std::string> keys, std::optional<jobs::FeedCursor> cursor) {
   auto prepare = [&] { return writer_.prepare(keys); };
-  HANSA_CO_TRY(Update changes, co_await thread_.run(std::move(prepare)));
+  HANSA_CO_TRY(Update changes, co_await on_thread(std::move(prepare)));
   HANSA_CO_CHECK(co_await loader_.load(changes.manifests, first_read_timeout));
   auto apply = [&] { return writer_.apply(std::exchange(changes, {}), cursor); };
-  co_return co_await thread_.run(std::move(apply));
+  co_return co_await on_thread(std::move(apply));
 }
 
 // The status is public, so it must not repeat the message, which may name a path or a repository.
@@ -160,7 +170,6 @@ void Indexer::set_failure(std::optional<std::string> message) {
 io::Task<void> Indexer::retry_loop() {
   while (true) {
     const auto more = co_await retry();
-    if (!more && more.error().code == ErrorCode::corrupt) index_.note_damage();
     if (!co_await io::sleep_for(more && *more ? batching_delay : check_interval)) co_return;
   }
 }
@@ -171,11 +180,11 @@ io::Task<Result<bool>> Indexer::retry() {
     HANSA_TRY(incomplete_, writer_.count_incomplete());
     return writer_.prepare_retries();
   };
-  HANSA_CO_TRY(Update changes, co_await thread_.run(std::move(prepare)));
+  HANSA_CO_TRY(Update changes, co_await on_thread(std::move(prepare)));
   if (changes.manifests.empty()) co_return false;
   HANSA_CO_CHECK(co_await loader_.load(changes.manifests, retry_read_timeout));
   auto apply = [&] { return writer_.apply_retries(changes); };
-  HANSA_CO_CHECK(co_await thread_.run(std::move(apply)));
+  HANSA_CO_CHECK(co_await on_thread(std::move(apply)));
   co_return std::ranges::any_of(changes.manifests, &ManifestChange::is_complete);
 }
 
@@ -184,7 +193,7 @@ io::Task<void> Indexer::close() {
     const jobs::FeedBatch rest = feed_.peek(std::numeric_limits<std::size_t>::max());
     const bool current = following_ && !must_compare_ && !rest.rescan && std::ranges::none_of(rest.keys, has_row);
     // If this fails, the next start compares the index with the catalog.
-    const bool stored = current && writer_.apply({}, rest.cursor);
+    const bool stored = current && writer_.store_cursor(rest.cursor);
     index_.close();
     return stored;
   };

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "base/mutex.h"
@@ -46,6 +47,8 @@ class Indexer {
  private:
   enum class Phase : std::uint8_t { load_entries, compare_tags, compare_manifests, done };
 
+  template <class Work>  // Result<T> work()
+  io::Task<std::invoke_result_t<Work&>> on_thread(Work work);
   io::Task<void> follow_loop();
   io::Task<Result<void>> step();
   Result<void> ensure_open();

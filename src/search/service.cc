@@ -57,7 +57,9 @@ class IndexSession final : public Session {
       HANSA_TRY(const IndexView index, shared_.index.view());
       budget_.begin_query();
       QueryRunner runner(index, caller_, shared_.read_sets, budget_);
-      HANSA_TRY(answer, (runner.*method)(arguments...));
+      auto result = (runner.*method)(arguments...);
+      if (!result && result.error().code == ErrorCode::corrupt) index.file->note_damage();
+      HANSA_TRY(answer, std::move(result));
       return {};
     };
     auto done = co_await shared_.pool.run(std::move(query));
@@ -71,7 +73,6 @@ class IndexSession final : public Session {
         if (current_) return error;
         return make_error(ErrorCode::unavailable, "not found, but the search index is not up to date; try again soon");
       case ErrorCode::corrupt:
-        shared_.index.note_damage();
         return make_error(ErrorCode::unavailable, "the search index is damaged and will be rebuilt; try again soon");
       case ErrorCode::io:
       case ErrorCode::internal:

@@ -19,7 +19,7 @@
 
 namespace hansa::search {
 
-// All of these must outlive the service.
+// The first three must exist until the scope of start() is closed. The others must outlive the service.
 struct Ports {
   meta::MetadataStore& store;
   catalog::Catalog& catalog;

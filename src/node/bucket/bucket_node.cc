@@ -155,6 +155,7 @@ io::Task<void> BucketNode::stop() {
   log_store_ = nullptr;
   etcd_store_ = nullptr;
   store_.reset();
+  co_await close_search();
   lock_.reset();
 }
 
