@@ -26,7 +26,7 @@ SEARCH = {'search': {'enable': True}}
 # Anonymous callers may read every repository of the catalog, but the policy must be asked about each.
 RULES = {'repositories': {pattern: {'anonymousPolicy': ['read']} for pattern in ('team*/**', 'base')}}
 
-BASE_LAYER = b'the base layer'
+BASE_CONFIG, BASE_LAYER = b'{"os": "linux", "architecture": "amd64"}', b'the base layer'
 TOP_LAYERS = [f'layer {n}'.encode() for n in range(7)]
 CONFIGS = [json.dumps({'os': 'linux', 'architecture': ('amd64', 'arm64', 's390x')[n % 3],
                        'created': f'20{n + 10}-01-01T00:00:00Z', 'config': {'Labels': {'maintainer': 'ops'}},
@@ -82,9 +82,9 @@ end
 
 def fill(peer, directory, count):
     """Pushes a base image, and `count` repositories that each have one image of their own on top of it."""
-    for blob in (BASE_LAYER, *TOP_LAYERS, *CONFIGS):
+    for blob in (BASE_CONFIG, BASE_LAYER, *TOP_LAYERS, *CONFIGS):
         peer.push('base', blob)
-    peer.push_manifest('base', 'latest', loads.manifest(CONFIGS[0], [BASE_LAYER]))
+    peer.push_manifest('base', 'latest', loads.manifest(BASE_CONFIG, [BASE_LAYER]))
     for digest in ('pick(configs, n)', 'pick(tops, n)', f'"{ht.sha256(BASE_LAYER)}"'):
         send(peer, directory, count,
              f'return wrk.format("POST", path(n) .. "/blobs/uploads/?from=base&mount=" .. {digest}, nil, "")')
@@ -137,10 +137,10 @@ def run_hansa(directory, root, **config):
     begun = time.monotonic()
     peer = peers.start_hansa(directory, root=root, extensions=SEARCH, storage={'gc': False}, **config)
     try:
-        while b'hansa_search_index_ready 1' not in peer.request('GET', '/metrics').body:
+        while result(peer, ask(peer, 'Catalog {IndexState}'))['IndexState'] != 'ready':
             if time.monotonic() - begun > LOAD_SECONDS:
                 raise SystemExit('the search index is not ready')
-            time.sleep(0.1)
+            time.sleep(0.2)
         seconds = time.monotonic() - begun
         return latencies(peer), seconds, ht.resident(peer.process.pid, 'VmHWM') / 2**20
     finally:

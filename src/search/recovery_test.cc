@@ -36,16 +36,6 @@ class Recovery : public ::testing::Test, public SearchFixture {
   }
 };
 
-TEST_F(Recovery, RestartContinuesFromTheCursor) {
-  push("app", "v1");
-  ASSERT_EQ(images().total, 1U);
-  pull("app", "v1");
-  ticks(3);
-  restart();
-  EXPECT_EQ(names_of(images()), Names{"app:v1"});
-  EXPECT_EQ(status().reason, "the node started");
-}
-
 TEST_F(Recovery, MissedChangesAreFoundWithoutReadingKnownImagesAgain) {
   push("kept", "v1", config("s390x"));
   push("gone", "v1");

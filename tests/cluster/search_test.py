@@ -1,4 +1,4 @@
-"""Checks search on three nodes, on disks and on a bucket. Each node has an index of its own."""
+"""Checks the search index of each node: on three nodes, on disks and on a bucket, and across a restart."""
 import json
 import os
 import re
@@ -85,3 +85,18 @@ class OnDisks(Checks, ct.TestCase):
 class OnBucket(Checks, bt.TestCase):
     def test_every_node_finds_pushes_counts_pulls_and_rebuilds_its_index(self):
         self.check_search(self.cluster(self.store.config() | search_catalog.ENABLED))
+
+
+class Restart(ht.TestCase):
+    def test_a_single_node_continues_from_its_cursor(self):
+        server = self.server(config=search_catalog.ENABLED)
+        server.push_image('app', 'v1')
+        client = bt.client(server)
+        ht.wait_for(lambda: tags(client) == ['app:v1'] and client.metrics()['hansa_search_index_ready'], 120,
+                    'the image is indexed')
+        client.tag('app', 'v1')  # The shutdown commits this count.
+        server.stop()
+        server.start()
+        client = bt.client(server)
+        ht.wait_for(lambda: client.metrics()['hansa_search_index_ready'], 120, 'the index is ready')
+        self.assertEqual(ask(client, 'Catalog {IndexReason RepoCount}'), {'IndexReason': 'the node started', 'RepoCount': 1})
