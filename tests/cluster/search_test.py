@@ -89,7 +89,7 @@ class OnBucket(Checks, bt.TestCase):
 
 class Restart(ht.TestCase):
     def test_a_single_node_continues_from_its_cursor(self):
-        server = self.server(config=search_catalog.ENABLED)
+        server = self.server(config={'extensions': {'search': {'enable': True}, 'metrics': {'enable': True}}})
         server.push_image('app', 'v1')
         client = bt.client(server)
         ht.wait_for(lambda: tags(client) == ['app:v1'] and client.metrics()['hansa_search_index_ready'], 120,
