@@ -37,6 +37,24 @@ const RepositoryEntry* Table::find(std::string_view name) const {
   return found != chunk.end() && name_of(*found) == name ? found->get() : nullptr;
 }
 
+// The entries are scattered over the heap, so a scan would spend most of its time waiting for one cache line after
+// another. Requesting those of a whole chunk first lets the waits overlap.
+void Table::prefetch(std::size_t chunk) const {
+  for (const Entry& entry : *chunks_[chunk]) {
+    __builtin_prefetch(&entry->name);
+    __builtin_prefetch(&entry->platforms);
+    __builtin_prefetch(&entry->leaves);
+  }
+  for (const Entry& entry : *chunks_[chunk]) {
+    __builtin_prefetch(entry->name.data());
+    __builtin_prefetch(entry->platforms.data());
+    __builtin_prefetch(entry->leaves.data());
+    if (entry->tags.empty()) continue;
+    __builtin_prefetch(&entry->tags.front().name);
+    __builtin_prefetch(&entry->tags.front().kind);
+  }
+}
+
 Table Table::with(const Changes& changes) const {
   Table changed = *this;
   for (const auto& [name, entry] : changes) changed.set(name, entry);

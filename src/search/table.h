@@ -93,8 +93,9 @@ class Table {
   // Calls `visit` with each entry, in the order of their names.
   template <class Visit>
   void for_each(Visit visit) const {
-    for (const auto& chunk : chunks_) {
-      for (const Entry& entry : *chunk) visit(*entry);
+    for (std::size_t i = 0; i < chunks_.size(); ++i) {
+      prefetch(i);
+      for (const Entry& entry : *chunks_[i]) visit(*entry);
     }
   }
   std::uint64_t repositories() const { return repositories_; }
@@ -104,6 +105,7 @@ class Table {
   using Chunk = std::vector<Entry>;
   static constexpr std::size_t max_chunk_size = 128;
   std::size_t chunk_of(std::string_view name) const;  // REQUIRES: there is a chunk.
+  void prefetch(std::size_t chunk) const;
   void set(const std::string& name, const Entry& entry);
 
   std::vector<std::shared_ptr<const Chunk>> chunks_;  // None is empty.
