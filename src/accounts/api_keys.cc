@@ -90,7 +90,7 @@ Result<catalog::Plan> plan_import_keys(const catalog::Planning& planning, const 
                         "the user has more than " + std::to_string(max_imported_keys_per_user) + " API keys");
     }
     key.user = user;
-    key.origin = zot_origin;
+    if (key.origin.empty()) key.origin = zot_origin;
     key.imported = true;
     HANSA_CHECK(edit.add(std::move(key)));
     ++added;
@@ -179,7 +179,8 @@ io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find_by_secret(std::string_v
   if (link == nullptr) co_return Credential<ApiKeyRecord>{};
   HANSA_CO_TRY(auto found, co_await read_key(point, link->id));
   // The link of a revoked key may lead to a key that was imported later with the same id.
-  co_return found&& found.record->hash == hash ? std::move(found) : Credential<ApiKeyRecord>{};
+  if (found && found.record->hash != hash) co_return Credential<ApiKeyRecord>{};
+  co_return found;
 }
 
 io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find(std::string id) {

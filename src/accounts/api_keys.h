@@ -51,7 +51,8 @@ class ApiKeys {
   // are broken, with invalid for a bad label, scope or expiry, and with too_many if a limit is reached.
   io::Task<Result<CreatedKey>> create(KeyRequest request);
   // Stores keys of `user` from zot and returns how many were new. It skips those that were imported before, even if
-  // they have been revoked since. `groups` apply until the user logs in. Fails with too_many if a limit is reached.
+  // they have been revoked since. A record without an origin gets zot_origin, and `groups` apply to it until the user
+  // logs in. Fails with too_many and Subject::request if a limit of keys is reached.
   io::Task<Result<std::size_t>> add_imported(std::string user, std::vector<std::string> groups,
                                              std::vector<ApiKeyRecord> records);
 

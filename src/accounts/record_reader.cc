@@ -105,11 +105,35 @@ RecordReader::Untyped RecordReader::read_view(meta::Revision at_least, const std
 io::Task<RecordReader::Untyped> RecordReader::read_during_outage(const Error& outage, const std::string& key,
                                                                  Decoder decoder) {
   const std::optional<std::string> answer = co_await ask_peers(key);
-  if (answer) co_return answer->empty() ? Untyped(nullptr) : decoder(*answer);
+  if (answer && !answer->empty()) co_return decoder(*answer);
+  if (answer) {
+    HANSA_CO_CHECK(note_deletion(key));
+    co_return Untyped(nullptr);
+  }
   if (!catalog_.passed_within(cluster_->max_staleness)) co_return outage;
+  HANSA_CO_TRY(const bool deleted, is_reported_deleted(key));
   HANSA_CO_TRY(auto record, read_view(std::numeric_limits<meta::Revision>::max(), key, decoder));
-  if (record == nullptr) co_return outage;
+  if (deleted || record == nullptr) co_return outage;
   co_return record;
+}
+
+Result<void> RecordReader::note_deletion(const std::string& key) {
+  HANSA_TRY(auto view, catalog_.snapshot());
+  HANSA_TRY(const meta::Revision mod, view.mod_of(key));
+  if (mod == 0) return {};  // Made-up credentials must not displace real ones.
+  const MutexLock guard(mutex_);
+  reported_deletions_.erase(key);
+  if (reported_deletions_.size() >= max_reported_deletions) reported_deletions_.erase(reported_deletions_.begin());
+  reported_deletions_.emplace(key, mod);
+  return {};
+}
+
+Result<bool> RecordReader::is_reported_deleted(const std::string& key) {
+  HANSA_TRY(auto view, catalog_.snapshot());
+  HANSA_TRY(const meta::Revision mod, view.mod_of(key));
+  const MutexLock guard(mutex_);
+  const auto found = reported_deletions_.find(key);
+  return found != reported_deletions_.end() && found->second == mod;
 }
 
 io::Task<std::optional<std::string>> RecordReader::ask_peers(const std::string& key) {

@@ -1,7 +1,8 @@
 // RecordReader reads the records that authenticate a request, so that an acknowledged revocation holds on every node.
 //
 // It reads behind a barrier. If the metadata store is unreachable it asks the peers (verb account.get), and if none of
-// them can answer it uses the local view for a limited time. Such a view never proves that a record is absent.
+// them can answer it uses the local view for a limited time. Such a view never proves that a record is absent,
+// and never brings back a record that a peer has reported as deleted.
 //
 // Thread safety: all methods may be called concurrently. The ports must outlive the reader.
 #pragma once
@@ -12,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,6 +34,7 @@ namespace hansa::accounts {
 // them. One client may use a quarter.
 inline constexpr std::size_t max_unknown_credentials = 1024;
 inline constexpr std::size_t cached_records = 2048;
+inline constexpr std::size_t max_reported_deletions = 4096;  // Beyond this, an arbitrary one is forgotten.
 // How long a cached record is used without a look at the view. Revisions alone do not suffice, because they recur after
 // a restore.
 inline constexpr io::Duration record_recheck_interval = std::chrono::seconds(1);
@@ -112,6 +115,9 @@ class RecordReader {
   Result<std::shared_ptr<void>> take_slot(const std::string& client);
   Untyped read_view(meta::Revision at_least, const std::string& key, Decoder decoder);
   io::Task<Untyped> read_during_outage(const Error& outage, const std::string& key, Decoder decoder);
+  Result<void> note_deletion(const std::string& key);
+  // Returns true if the view has the version of `key` that it had when a peer reported the key as absent.
+  Result<bool> is_reported_deleted(const std::string& key);
   // Returns nullopt if no peer can answer, and an empty string if the key is absent.
   io::Task<std::optional<std::string>> ask_peers(const std::string& key);
   io::Task<Result<io::PeerResponse>> on_get(io::PeerRequest request);
@@ -124,6 +130,7 @@ class RecordReader {
   Mutex mutex_;
   std::size_t unknown_ HANSA_GUARDED_BY(mutex_) = 0;
   PerClientQuota unknown_per_client_ HANSA_GUARDED_BY(mutex_){max_unknown_credentials / 4};
+  std::map<std::string, meta::Revision> reported_deletions_ HANSA_GUARDED_BY(mutex_);  // With the view's version.
 };
 
 }  // namespace hansa::accounts

@@ -5,7 +5,6 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -13,32 +12,10 @@
 
 #include "accounts/accounts.h"
 #include "catalog/testing/fixture.h"
+#include "catalog/testing/unreliable_store.h"
 
 namespace hansa::accounts {
 namespace {
-
-class UnreliableStore final : public meta::MetadataStore {
- public:
-  explicit UnreliableStore(meta::MetadataStore& store) : store_(store) {}
-  Result<std::unique_ptr<meta::Snapshot>> snapshot() override { return store_.snapshot(); }
-  io::Task<Result<meta::BarrierResult>> barrier() override {
-    if (!reachable) co_return make_error(ErrorCode::unavailable, "no quorum");
-    co_return co_await store_.barrier();
-  }
-  io::Task<Result<meta::CommitOutcome>> commit(meta::Commit commit) override {
-    return store_.commit(std::move(commit));
-  }
-  Result<std::unique_ptr<meta::Subscription>> follow(meta::Revision from,
-                                                     std::function<void(const meta::ChangeSet&)> listener) override {
-    return store_.follow(from, std::move(listener));
-  }
-  io::Task<Result<std::unique_ptr<meta::Lease>>> lease(io::Duration ttl) override { return store_.lease(ttl); }
-
-  bool reachable = true;
-
- private:
-  meta::MetadataStore& store_;
-};
 
 class OnePeer final : public io::PeerNetwork, public cluster::Membership {
  public:
@@ -84,7 +61,7 @@ class Outage : public ::testing::Test {
 
   catalog::testing::Fixture local;
   catalog::testing::Fixture remote;
-  UnreliableStore store{*local.store};
+  catalog::testing::UnreliableStore store{*local.store};
   std::unique_ptr<catalog::Catalog> catalog =
       catalog::Catalog::open(
           store, [this] { return local.store->read(); }, local.view, local.clock, local.random, local.log)
@@ -102,6 +79,15 @@ TEST_F(Outage, APeerReportsLoginsAndLogoutsThatTheViewHasMissed) {
   ASSERT_TRUE(run(current.sessions().revoke(id, "")));
   EXPECT_FALSE(find(id).value());
   EXPECT_TRUE(find(later).value());
+}
+
+TEST_F(Outage, ALogoutThatAPeerReportedStillHoldsWhenThePeerIsGone) {
+  ASSERT_TRUE(run(current.sessions().revoke(id, "")));
+  EXPECT_FALSE(find(id).value());
+  peer.reachable = false;
+  const auto found = find(id);
+  ASSERT_FALSE(found);
+  EXPECT_EQ(found.error().code, ErrorCode::unavailable);
 }
 
 TEST_F(Outage, AFailedBarrierIsNotOfferedToTheRestOfTheRequest) {

@@ -126,6 +126,11 @@ class Api {
     auto result = co_await run(call, *match.route, name, info);
     http::Response response = result ? *std::move(result) : failed(call, match, std::move(result).error(), info);
     for (auto& cookie : call.caller.set_cookies) response.headers.add("Set-Cookie", std::move(cookie));
+    // Shared caches skip the responses to requests with an Authorization field, but not those to requests with a cookie
+    // (RFC 9111, section 3.5).
+    if (call.access.identity().method == auth::Method::session && !response.headers.get("Cache-Control")) {
+      response.headers.add("Cache-Control", "private");
+    }
     co_return response;
   }
 
@@ -170,7 +175,8 @@ class Api {
       }
     }
     // This also applies to anonymous requests, because a browser can reach registries that the page's author cannot.
-    info.cross_origin = is_cross_origin_write(cors(), request, !info.user.empty());
+    // A cookie counts as a login, because the logout acts on it without authentication.
+    info.cross_origin = is_cross_origin_write(cors(), request, !info.user.empty() || request.headers.get("Cookie"));
     if (info.cross_origin) {
       co_return make_error(
           ErrorCode::denied, Subject::request,
@@ -230,10 +236,10 @@ class Api {
 
   void finish(const http::Request& request, http::Response& response) const {
     add_prefix(prefix_, response);
-    if (!request.segments.empty() && request.segments.front() == "v2") {
-      response.headers.set("Docker-Distribution-Api-Version", "registry/2.0");
-      add_cors(cors(), response);
-    }
+    const std::string_view root = request.segments.empty() ? std::string_view() : request.segments.front();
+    if (root == "v2") response.headers.set("Docker-Distribution-Api-Version", "registry/2.0");
+    // A web interface on the configured origin also logs out and manages keys.
+    if (root == "v2" || (root == "zot" && !services_.options.allow_origin.empty())) add_cors(cors(), response);
     if (request.method == http::Method::head && !std::holds_alternative<std::monostate>(response.body)) {
       response.head_length = body_size(response.body);
       response.body = std::monostate{};

@@ -68,16 +68,16 @@ Privileges privileges_of(const AuthSettings& settings, const Admission& admissio
   const Identity& caller = admission.access.identity();
   const Rights rights = admission.login.rights;
   Privileges out;
-  out.account = !caller.anonymous() && rights != Rights::replaced && !admission.own_token;
-  out.admin = out.account && settings.policy && admission.access.is_admin();
-  const bool unrestricted = out.account && rights == Rights::configured;
-  const bool as_user = unrestricted || (out.account && admission.login.metrics_in_scope);
+  const bool is_user = !caller.anonymous() && rights != Rights::replaced && !admission.own_token;
+  out.account = is_user && rights == Rights::configured;  // No scope of a key covers the account itself.
+  out.admin = is_user && settings.policy && admission.access.is_admin();
+  const bool as_user = out.account || (is_user && admission.login.metrics_in_scope);
   if (settings.policy) {
     out.metrics = as_user ? settings.policy->may_read_metrics(caller) : settings.policy->metrics_anonymous();
   } else {
     out.metrics = !settings.has_methods() || as_user || rights == Rights::replaced;
   }
-  out.status = !settings.has_methods() || out.admin || (unrestricted && out.metrics);
+  out.status = !settings.has_methods() || out.admin || (out.account && out.metrics);
   return out;
 }
 

@@ -16,7 +16,7 @@ namespace hansa::auth {
 
 // What a caller may do apart from repositories.
 struct Privileges {
-  bool account = false;  // Has sessions, keys and preferences. Never true for a token of Hansa or of a token server.
+  bool account = false;  // Has sessions, keys and preferences. False for a scoped key, or a token with scopes.
   bool metrics = false;  // May read the metrics (accessControl.metrics).
   bool status = false;   // May see the status of the cluster.
   bool admin = false;    // Is named by adminPolicy. Never true for an anonymous caller or without accessControl.

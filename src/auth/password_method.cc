@@ -33,7 +33,8 @@ io::Task<Verdict> PasswordMethod::authenticate(const Credentials& credentials) {
   const Attempt attempt{.sent = std::move(sent), .cache_key = std::move(cache_key), .credentials = credentials};
   Verdict verdict = co_await ask_verifiers(attempt);
   if (verdict && !*verdict) verdict = unauthenticated_error("wrong user or password");
-  if (!verdict && verdict.error().code == ErrorCode::unauthenticated) {
+  // An earlier verifier may have refused the password before a later one failed, so every failure may be a guess.
+  if (!verdict) {
     audit_.record({.action = "login_failed",
                    .user = attempt.sent.user,
                    .client = credentials.address,

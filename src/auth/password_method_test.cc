@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <source_location>
+#include <string_view>
 
 #include "auth/testing/chain_fixture.h"
 #include "io/scope.h"
@@ -74,6 +76,19 @@ TEST_F(PasswordTest, DeadDirectoryAffectsOnlyItsOwnUsers) {
   EXPECT_EQ(seen[" unavailable"], 0);
   ASSERT_TRUE(world.run_until([&] { return scope.running() == 0; }));
   EXPECT_EQ(seen[" unavailable"], 8);
+}
+
+TEST_F(PasswordTest, WrongPasswordIsAuditedWhileALaterVerifierIsDown) {
+  struct CountingLog final : Logger {
+    bool enabled(LogLevel) const override { return true; }
+    void write(LogLevel, std::string_view, LogFields, const std::source_location&) override { ++lines; }
+    int lines = 0;
+  } audit;
+  directory->down = true;
+  Chain audited(clock, random, log, Audit(&audit), settings);
+  const Credentials guess = basic("alice:wrong");
+  EXPECT_EQ(outcome_of(sim::run(world, executor, audited.authenticate(guess))), "unavailable");
+  EXPECT_EQ(audit.lines, 1);
 }
 
 TEST_F(PasswordTest, GuessingClientDoesNotBlockOtherLogins) {

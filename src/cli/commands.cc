@@ -375,7 +375,7 @@ int import_command(const ImportArguments& arguments) {
               report->manifests, report->tags, report->blobs, report->problems.size());
   // A key is a credential, so a directory that someone else prepared must not bring one along unasked.
   if (arguments.users) {
-    if (const auto users = import_users(offline, source, **log); !users) return fail(users.error());
+    if (const auto users = import_users(offline, *config, source, **log); !users) return fail(users.error());
   } else if (std::error_code ignored; !in_place && std::filesystem::exists(source + "/meta.db", ignored)) {
     std::puts("zot's API keys, stars and bookmarks were not imported; add --users to import them");
   }

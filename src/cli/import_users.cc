@@ -6,6 +6,7 @@
 #include "importer/zot/bolt_file.h"
 #include "importer/zot/user_data.h"
 #include "io/asio/posix_disk.h"
+#include "server/zot_import.h"
 
 namespace hansa::cli {
 namespace {
@@ -18,7 +19,7 @@ io::Task<void> keep_user_import(io::Task<UserImport> import, UserImport* out) {
 
 }  // namespace
 
-Result<void> import_users(OfflineNode& offline, const std::string& source, Logger& log) {
+Result<void> import_users(OfflineNode& offline, const config::Config& config, const std::string& source, Logger& log) {
   namespace zot = importer::zot;
   const auto disk = io::asio::posix_disk();
   const std::string path = source + "/meta.db";
@@ -28,8 +29,9 @@ Result<void> import_users(OfflineNode& offline, const std::string& source, Logge
   }
   HANSA_TRY(std::string id, zot::bolt_source_id(*disk, path));
   const auto records = zot::bolt_bucket(*disk, path, std::string(zot::user_data_table));
+  HANSA_TRY(auto local_users, server::htpasswd_users(config));
   UserImport report = zot::UserDataReport{};
-  auto import = zot::import_user_data(offline.node().accounts(), *records, std::move(id), log);
+  auto import = zot::import_user_data(offline.node().accounts(), *records, std::move(id), std::move(local_users), log);
   io::asio::run_and_wait(offline.executor(), keep_user_import(std::move(import), &report));
   if (!report) return std::move(report).error().with_context(path);
   std::puts((std::to_string(report->api_keys) + " API keys and " + std::to_string(report->marks) +

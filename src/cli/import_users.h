@@ -6,10 +6,11 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "cli/offline_node.h"
+#include "config/config.h"
 
 namespace hansa::cli {
 
 // Imports from `source`/meta.db and prints a summary. Fails if the file is missing or a user's data was skipped.
-Result<void> import_users(OfflineNode& offline, const std::string& source, Logger& log);
+Result<void> import_users(OfflineNode& offline, const config::Config& config, const std::string& source, Logger& log);
 
 }  // namespace hansa::cli

@@ -31,13 +31,11 @@ std::string read_htpasswd_path(const Reader& in, Problems& problems) {
 }  // namespace
 
 bool Auth::has_passwords() const {
-  if (!htpasswd.empty() || ldap || api_keys) return true;
-  return false;
+  return !htpasswd.empty() || ldap || api_keys;
 }
 
 bool Auth::has_methods() const {
-  if (bearer.accepts_tokens()) return true;
-  return has_passwords();
+  return has_passwords() || bearer.accepts_tokens();
 }
 
 std::vector<std::string> Auth::watched_files() const {

@@ -118,7 +118,9 @@ class IndexService final : public Service {
     HANSA_CO_TRY(const bool indexed, co_await indexer_.await(newest_commit));
     if (!indexed) ++late_sessions_;
     Caller caller{.access = std::move(access), .marks = {}};
-    if (const auth::Identity& identity = caller.access.identity(); !identity.anonymous()) {
+    const auth::Identity& identity = caller.access.identity();
+    // The subject of a token server's token is not the local user of the same name.
+    if (!identity.anonymous() && identity.method != auth::Method::bearer) {
       HANSA_CO_TRY(caller.marks, accounts::Preferences(ports_.catalog).marks_of(identity.user));
     }
     co_return std::make_unique<IndexSession>(shared_, std::move(caller), ports_.clock, indexed && !stale);

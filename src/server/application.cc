@@ -147,8 +147,7 @@ Result<void> Application::start() {
   }
   if (config_.http.has_login()) {
     startup_.set_activity("importing zot's API keys, stars and bookmarks");
-    import_zot_users(cluster_environment(), config_.storage, node_->accounts(),
-                     [this] { return should_abort_start(); });
+    import_zot_users(cluster_environment(), config_, node_->accounts(), [this] { return should_abort_start(); });
   }
   mirroring_->apply(*node_);
   HANSA_CHECK(open_admin_socket());

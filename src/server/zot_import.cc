@@ -12,6 +12,7 @@
 #include "importer/zot/redis_hash.h"
 #include "importer/zot/repo_meta.h"
 #include "importer/zot/user_data.h"
+#include "server/logins.h"
 #include "server/system_ports.h"
 
 namespace hansa::server {
@@ -86,8 +87,11 @@ io::Task<Result<void>> import_downloads_from(ZotSource& source, catalog::Catalog
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> import_users_from(ZotSource& source, accounts::Accounts& accounts, Logger& log) {
-  HANSA_CO_TRY(const auto report, co_await zot::import_user_data(accounts, *source.records, source.id, log));
+io::Task<Result<void>> import_users_from(ZotSource& source, accounts::Accounts& accounts,
+                                         Result<std::set<std::string>> local_users, Logger& log) {
+  HANSA_CO_TRY(auto names, std::move(local_users));
+  HANSA_CO_TRY(const auto report,
+               co_await zot::import_user_data(accounts, *source.records, source.id, std::move(names), log));
   if (report.api_keys + report.marks > 0) {
     log.info("imported zot's API keys, stars and bookmarks",
              {{"source", source.records->location()}, {"api_keys", report.api_keys}, {"marks", report.marks}});
@@ -107,11 +111,22 @@ void import_zot_downloads(const ClusterEnvironment& environment, const config::S
   }
 }
 
-void import_zot_users(const ClusterEnvironment& environment, const config::Storage& storage,
-                      accounts::Accounts& accounts, const std::function<bool()>& stop) {
+Result<std::set<std::string>> htpasswd_users(const config::Config& config) {
+  std::set<std::string> names;
+  if (config.http.auth.htpasswd.empty()) return names;
+  HANSA_TRY(const auth::Htpasswd file, read_htpasswd(config.http.auth.htpasswd));
+  for (const auto& entry : file.hashes()) names.insert(entry.first);
+  return names;
+}
+
+void import_zot_users(const ClusterEnvironment& environment, const config::Config& config, accounts::Accounts& accounts,
+                      const std::function<bool()>& stop) {
   const ZotTable table{zot::user_data_table, &config::DynamoDb::user_data_table, "userDataTablename"};
-  const auto import = [&](ZotSource& source) { return import_users_from(source, accounts, environment.log); };
-  if (const auto done = import_zot_table(environment, storage, table, import, stop); !done) {
+  const auto local_users = htpasswd_users(config);
+  const auto import = [&](ZotSource& source) {
+    return import_users_from(source, accounts, local_users, environment.log);
+  };
+  if (const auto done = import_zot_table(environment, config.storage, table, import, stop); !done) {
     environment.log.warn("failed to import zot's API keys, stars and bookmarks; the next start tries again",
                          {{"error", done.error().message}});
   }

@@ -6,9 +6,11 @@
 #pragma once
 
 #include <functional>
+#include <set>
+#include <string>
 
 #include "catalog/catalog.h"
-#include "config/storage.h"
+#include "config/config.h"
 #include "node/node.h"
 #include "server/member_bootstrap.h"
 
@@ -19,7 +21,10 @@ void import_zot_downloads(const ClusterEnvironment& environment, const config::S
                           catalog::Catalog& catalog, const std::function<bool()>& stop);
 
 // Imports API keys, stars and bookmarks.
-void import_zot_users(const ClusterEnvironment& environment, const config::Storage& storage,
-                      accounts::Accounts& accounts, const std::function<bool()>& stop);
+void import_zot_users(const ClusterEnvironment& environment, const config::Config& config, accounts::Accounts& accounts,
+                      const std::function<bool()>& stop);
+
+// Returns the names in the htpasswd file of `config`, if it has one. Fails if the file cannot be read.
+Result<std::set<std::string>> htpasswd_users(const config::Config& config);
 
 }  // namespace hansa::server

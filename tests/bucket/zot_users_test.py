@@ -80,6 +80,7 @@ class ZotUsers(bt.TestCase):
         listed = json.loads(server.request('GET', KEYS, user='ann').body)['apiKeys']
         self.assertEqual([(key['isExpired'], key.get('zotScopes')) for key in listed],
                          [(False, None), (True, None), (False, None), (False, ['for the CI'])])
+        self.assertEqual({key['origin'] for key in listed}, {'htpasswd'})  # So they end with the owner's line.
         self.assertEqual(listed[0]['createdAt'], '2025-03-01T09:00:00Z')
         self.assertRegex(server.log(), "failed to import all data.*broken")
         redis.call('HSET', 'zot:UserData', 'ann', user_data(f={}))

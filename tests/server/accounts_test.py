@@ -1,7 +1,10 @@
 """Sessions, API keys and signing keys on one node: over HTTP and with `hansa auth`."""
+import base64
+import http.client
 import http.cookies
 import json
 import signal
+import socket
 
 import hansa_testing as ht
 
@@ -101,6 +104,26 @@ class Sessions(AccountsCase):
         self.rewrite_htpasswd({'bob': 'second'})
         ht.wait_for(lambda: self.status('GET', MANIFEST, user=key['login']) == 401, 30, 'the key is refused')
 
+    def test_shared_caches_may_not_store_what_a_session_reads(self):
+        response = self.node.request('GET', MANIFEST, headers=self.log_in('ann'))
+        self.assertEqual(response.headers['Cache-Control'], 'private')
+
+    def allow_origin(self, origin):
+        self.node.stop()
+        self.node.config['http']['allowOrigin'] = origin
+        self.node.start()
+
+    def test_only_a_named_origin_may_use_the_account_routes(self):
+        origin = 'https://ui.example'
+        browser = self.log_in('ann') | {'Origin': origin}
+        self.allow_origin('*')
+        self.assertEqual(self.status('POST', '/zot/auth/logout', headers=browser), 403)
+        self.assertEqual(self.status('GET', KEYS, headers=browser), 401)
+        self.allow_origin(origin)
+        for method, path in (('GET', KEYS), ('POST', '/zot/auth/logout')):
+            response = self.node.request(method, path, headers=browser)
+            self.assertEqual((response.status, response.headers['Access-Control-Allow-Origin']), (200, origin), path)
+
     def test_users_see_and_revoke_only_their_own_sessions(self):
         browser, other, bob = self.log_in('ann'), self.log_in('ann'), self.log_in('bob')
         listed = self.get_json('/zot/auth/sessions', headers=browser)['sessions']
@@ -149,6 +172,27 @@ class ApiKeys(AccountsCase):
         self.assertEqual(self.get_json('/v2/_catalog', user=login)['repositories'], ['other/app'])
         self.assertEqual(self.status('GET', MANIFEST, headers=self.token(login)), 403)
         self.assertEqual(self.status('POST', KEYS, body='{}', user=login), 403)
+
+    def test_a_key_with_scopes_cannot_change_its_owners_stars(self):
+        self.node.stop()
+        self.node.config['extensions'] |= {'search': {'enable': True}, 'ui': {'enable': True}}
+        self.node.start()
+        login = self.new_key(scopes=['repository:**:*'])['login']
+        self.assertEqual(self.status('PUT', '/v2/_zot/ext/userprefs?action=toggleStar&repo=team/app', user=login), 403)
+
+    def test_a_password_that_changes_before_the_body_arrives_creates_no_key(self):
+        login = base64.b64encode(b'ann:first').decode()
+        with socket.create_connection(('127.0.0.1', self.node.port), 60) as connection:
+            connection.sendall(f'POST {KEYS} HTTP/1.1\r\nHost: hub\r\nAuthorization: Basic {login}\r\n'
+                               'Expect: 100-continue\r\nContent-Length: 2\r\n\r\n'.encode())
+            answers = self.enterContext(connection.makefile('rb'))
+            self.assertIn(b' 100 ', answers.readline())
+            http.client.parse_headers(answers)
+            self.rewrite_htpasswd({'ann': 'changed'})
+            ht.wait_for(lambda: self.status('GET', '/v2/', user='ann:changed') == 200, 30, 'the new password works')
+            connection.sendall(b'{}')
+            answers.readline()
+        self.assertEqual(self.get_json(KEYS, user='ann:changed'), {'apiKeys': []})
 
     def test_bad_requests_create_no_key(self):
         for body in ('', '[]', '{"label": 1}', '{"scopes": ["read only"]}', '{"scope": ["admin"]}',

@@ -7,6 +7,7 @@ import unittest
 
 import hansa_testing as ht
 import search_catalog as sc
+import tokens
 
 MGMT = '/v2/_zot/ext/mgmt'
 DISCOVER = '/v2/_oci/ext/discover'
@@ -270,6 +271,17 @@ class Users(ht.TestCase):
         audit = (self.directory / 'audit').read_text()
         self.assertIn('userprefs', audit)
         self.assertNotIn(sc.PATH, audit)  # A query changes nothing, even if it is sent with POST.
+
+    def test_the_subject_of_a_token_does_not_see_the_bookmarks_of_a_user_with_its_name(self):
+        issuer = self.enterContext(tokens.TokenServer(self.directory / 'issuer', {}))
+        server = self.server(users={'bob': 'secret'}, config=sc.ENABLED | {'http': {'auth': {'bearer': issuer.config()}}})
+        sc.await_index(server, 'bob')
+        server.push_image('team/app', 'v1', user='bob')
+        self.assertEqual(toggle(server, 'bob', 'team/app', 'toggleBookmark').status, 200)
+        headers = tokens.bearer(issuer.token('repository:team/app:pull', sub='bob')) | {'Content-Type': 'application/json'}
+        query = json.dumps({'query': '{Repository(name: "team/app") {IsBookmarked}}'})
+        answer = json.loads(server.request('POST', sc.PATH, query, headers).body)
+        self.assertEqual(answer, {'data': {'Repository': {'IsBookmarked': False}}})
 
     def test_mgmt_needs_no_login_and_follows_a_reload(self):
         server = self.server(users={'bob': 'secret'}, config=sc.ENABLED)

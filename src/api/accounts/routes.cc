@@ -35,12 +35,6 @@ accounts::Actor actor_of(const Call& call) {
   return {.identity = call.caller.login.identity, .address = call.credentials.address};
 }
 
-// Returns the caller's name. No scope covers the account itself.
-Result<std::string> account_owner(const Call& call) {
-  if (call.caller.login.rights == auth::Rights::configured) return call.access.identity().user;
-  return make_error(ErrorCode::denied, Subject::request, "a key with scopes cannot manage keys or sessions");
-}
-
 std::string session_of(const Call& call) {
   const auth::Identity& caller = call.access.identity();
   return caller.method == auth::Method::session ? caller.credential : std::string();
@@ -99,27 +93,28 @@ Answer log_out(AccountRoutes ports, Call& call) {
 }
 
 Answer create_key(AccountRoutes ports, Call& call) {
-  HANSA_CO_CHECK(account_owner(call));
   BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
   HANSA_CO_TRY(const std::string body,
                co_await read_body(call.request, max_key_request_bytes, Subject::request, memory));
   HANSA_CO_TRY(accounts::KeyRequest request, parse_key_request(body));
-  request.creator = call.caller.login.identity;
+  // The client decides when the body arrives, and a key would outlast a change of the password in the meantime.
+  HANSA_CO_TRY(const auth::Admission caller, co_await call.services.authenticator.authenticate(call.credentials));
+  if (!caller.privileges.account) co_return auth::unauthenticated_error("the login has ended");
+  request.creator = caller.login.identity;
   request.user_agent = call.credentials.user_agent;
   co_return private_json(co_await ports.management.create_api_key(std::move(request), call.credentials.address), 201);
 }
 
 template <CredentialKind kind>
 Answer list_own(AccountRoutes ports, Call& call) {
-  accounts::ListQuery query;
-  HANSA_CO_TRY(query.user, account_owner(call));
+  accounts::ListQuery query{.user = call.access.identity().user};
   co_return private_json(co_await ports.management.list(kind, std::move(query), session_of(call)));
 }
 
 template <CredentialKind kind>
 Answer revoke_own(AccountRoutes ports, Call& call) {
   accounts::Selection selection;
-  HANSA_CO_TRY(selection.user, account_owner(call));
+  selection.user = call.access.identity().user;
   HANSA_CO_TRY(selection.id, single_parameter(call, "id"));
   if (selection.id.empty()) co_return bad_request("the parameter id is missing");
   auto revoked = co_await ports.management.revoke(kind, std::move(selection), actor_of(call));

@@ -61,9 +61,18 @@ Result<accounts::ApiKeyRecord> decode_api_key(const std::string& hash, const nlo
   return key;
 }
 
-io::Task<Result<void>> import_user(accounts::Accounts& accounts, const Record& record, UserDataReport& report,
-                                   Logger& log) {
-  HANSA_CO_TRY(UserData data, decode_user_data(record.value));
+io::Task<Result<void>> import_user(accounts::Accounts& accounts, const Record& record, bool in_htpasswd,
+                                   UserDataReport& report, Logger& log) {
+  auto decoded = decode_user_data(record.value);
+  if (!decoded) co_return make_error(ErrorCode::corrupt, Subject::request, decoded.error().message);
+  UserData data = *std::move(decoded);
+  if (in_htpasswd) {
+    for (auto& key : data.api_keys) key.origin = accounts::htpasswd_origin;
+  }
+  if (std::max(data.marks.stars.size(), data.marks.bookmarks.size()) > accounts::max_marks_per_user) {
+    log.warn("a user of zot has more stars or bookmarks than can be imported",
+             {{"user", record.key}, {"limit", accounts::max_marks_per_user}});
+  }
   const auto free_text = std::ranges::count_if(data.api_keys, [](const auto& key) { return !key.zot_scopes.empty(); });
   HANSA_CO_TRY(const std::size_t marks, co_await accounts.preferences().add(record.key, std::move(data.marks)));
   report.marks += marks;
@@ -77,9 +86,11 @@ io::Task<Result<void>> import_user(accounts::Accounts& accounts, const Record& r
   co_return Result<void>{};
 }
 
-bool concerns_one_user(ErrorCode code) {
-  return code == ErrorCode::corrupt || code == ErrorCode::invalid || code == ErrorCode::too_large ||
-         code == ErrorCode::too_many;
+// The metadata store uses the same codes, for example when it is overloaded. The import must then be repeated.
+bool concerns_one_user(const Error& error) {
+  const ErrorCode code = error.code;
+  return error.subject == Subject::request && (code == ErrorCode::corrupt || code == ErrorCode::invalid ||
+                                               code == ErrorCode::too_large || code == ErrorCode::too_many);
 }
 
 Result<catalog::Plan> plan_import_marker(const catalog::Planning& planning, const std::string& key) {
@@ -113,7 +124,8 @@ Result<UserData> decode_user_data(std::string_view json) {
 }
 
 io::Task<Result<UserDataReport>> import_user_data(accounts::Accounts& accounts, RecordSource& source,
-                                                  std::string source_id, Logger& log) {
+                                                  std::string source_id, std::set<std::string> htpasswd_users,
+                                                  Logger& log) {
   const std::string marker = accounts::keys::import_marker(source_id);
   UserDataReport report;
   {
@@ -125,9 +137,9 @@ io::Task<Result<UserDataReport>> import_user_data(accounts::Accounts& accounts, 
     HANSA_CO_TRY(const auto records, co_await source.next());
     if (records.empty()) break;
     for (const Record& record : records) {
-      const auto imported = co_await import_user(accounts, record, report, log);
+      const auto imported = co_await import_user(accounts, record, htpasswd_users.contains(record.key), report, log);
       if (imported) continue;
-      if (!concerns_one_user(imported.error().code)) co_return imported.error();
+      if (!concerns_one_user(imported.error())) co_return imported.error();
       ++report.skipped;
       log.warn("failed to import all data of one of zot's users",
                {{"user", record.key}, {"error", imported.error().message}});

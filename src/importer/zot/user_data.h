@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,7 +37,10 @@ struct UserDataReport {
 // The metadata remembers `source_id` after a complete run, and a later call with that id does nothing. An interrupted
 // run can be repeated, and several nodes may run it at once. No run restores a revoked key. Fails with the errors of
 // the source and of the catalog.
+//
+// The keys of `htpasswd_users` end when their owner is removed from that file. The origin of other users is unknown.
 io::Task<Result<UserDataReport>> import_user_data(accounts::Accounts& accounts, RecordSource& source,
-                                                  std::string source_id, Logger& log);
+                                                  std::string source_id, std::set<std::string> htpasswd_users,
+                                                  Logger& log);
 
 }  // namespace hansa::importer::zot

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "catalog/testing/fixture.h"
+#include "catalog/testing/unreliable_store.h"
 
 namespace hansa::importer::zot {
 namespace {
@@ -33,13 +34,29 @@ TEST(UserData, AnImportFromAnotherCopyRestoresNoRevokedKeyAndCountsNoStarTwice) 
   accounts::Accounts accounts(*fixture.catalog, fixture.random, "secret", std::nullopt);
   const auto run = [&](auto task) { return sim::run(fixture.world, fixture.executor, std::move(task)).value(); };
   OneUser original;
-  EXPECT_EQ(run(import_user_data(accounts, original, "original", fixture.log)).api_keys, 1U);
+  EXPECT_EQ(run(import_user_data(accounts, original, "original", {}, fixture.log)).api_keys, 1U);
   EXPECT_TRUE(run(accounts.api_keys().find_by_secret(api_key)));
   EXPECT_EQ(run(accounts.api_keys().revoke_all("ann")).size(), 1U);
   OneUser copy;
-  EXPECT_EQ(run(import_user_data(accounts, copy, "copy", fixture.log)).api_keys, 0U);
+  EXPECT_EQ(run(import_user_data(accounts, copy, "copy", {}, fixture.log)).api_keys, 0U);
   EXPECT_FALSE(run(accounts.api_keys().find_by_secret(api_key)));
   EXPECT_EQ(accounts.preferences().star_count("app").value(), 1U);
+}
+
+TEST(UserData, AnImportThatTheStoreWasTooBusyForIsRepeated) {
+  catalog::testing::Fixture fixture;
+  catalog::testing::UnreliableStore store(*fixture.store);
+  store.busy_once = true;
+  const auto read = [&fixture] { return fixture.store->read(); };
+  const auto busy =
+      catalog::Catalog::open(store, read, fixture.view, fixture.clock, fixture.random, fixture.log).value();
+  accounts::Accounts accounts(*busy, fixture.random, "secret", std::nullopt);
+  const auto import = [&] {
+    OneUser source;
+    return sim::run(fixture.world, fixture.executor, import_user_data(accounts, source, "zot", {}, fixture.log));
+  };
+  EXPECT_FALSE(import());
+  EXPECT_EQ(import().value().api_keys, 1U);
 }
 
 TEST(UserData, AnUnreadableExpirationDateDoesNotMeanNever) {
