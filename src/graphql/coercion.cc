@@ -30,12 +30,6 @@ bool fits_leaf_type(const Value& value, const TypeDefinition& type, bool from_js
   return value.kind == Value::Kind::string;  // Custom scalars are strings too.
 }
 
-std::size_t memory_of(const Value& value) {
-  std::size_t bytes = sizeof(Value) + value.text.size();
-  for (const Value& item : value.items) bytes += memory_of(item);
-  return bytes;
-}
-
 }  // namespace
 
 Value Coercer::literal(const Value& value, Type type) {

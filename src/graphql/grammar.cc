@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <limits>
+#include <optional>
 #include <string>
 #include <tao/pegtl/ascii.hpp>
 #include <tao/pegtl/memory_input.hpp>
@@ -38,6 +39,7 @@ class TreeBuilder {
     open_.pop_back();
     if (!matched) return;
     node.text = text_.substr(node.offset, token_end_ - node.offset);
+    if (node.kind == Kind::name && node.text.size() > max_name_bytes) long_name_ = node.offset;
     open_.back().children.push_back(std::move(node));
   }
 
@@ -57,6 +59,8 @@ class TreeBuilder {
                  limit_exceeded);
     } else if (!matched) {
       errors.add("syntax error: " + unexpected_token(), furthest_, parse_failed);
+    } else if (long_name_) {
+      errors.add("a name has more than " + std::to_string(max_name_bytes) + " bytes", long_name_, limit_exceeded);
     } else {
       return std::move(open_.front());
     }
@@ -82,6 +86,7 @@ class TreeBuilder {
   Offset token_end_ = 0;
   Offset furthest_ = 0;
   bool too_deep_ = false;
+  std::optional<Offset> long_name_;
 };
 
 // Fixes the modes of a rule, so that the compiler instantiates it only once.

@@ -68,7 +68,7 @@ class GraphQlTest : public ::testing::Test {
     const Request request{std::move(document), std::move(name), *parse_variables(variables)};
     const auto fields = prepare(*schema, request);
     if (!fields) return request_error_response(fields.error());
-    ResponseWriter writer(request.document);
+    ResponseWriter writer(request.document, may_grow);
     for (const Field& field : *fields) {
       writer.add(field, is_introspection(field)  ? introspect(*schema, field)
                         : field.name() == "echo" ? Output(spelled(field.arguments))
@@ -85,6 +85,7 @@ class GraphQlTest : public ::testing::Test {
   const std::unique_ptr<const Schema> schema = *Schema::parse(test_schema);
   const std::string large = std::string(1 * MiB, 'x');
   std::vector<std::string> resolved;
+  ResponseWriter::MayGrow may_grow;
 };
 
 TEST_F(GraphQlTest, MergesFieldsInTheirOrderAndResolvesOnlyThose) {
@@ -152,6 +153,8 @@ TEST_F(GraphQlTest, BoundsTheDocument) {
   EXPECT_THAT(run("{echo(texts: " + repeated("[", 1000)), HasSubstr("the document is nested more than"));
   EXPECT_THAT(run("{node{" + repeated("name ", max_tokens) + "}}"), HasSubstr("tokens"));
   EXPECT_THAT(run("{node{name}}" + repeated(" ", max_request_bytes)), HasSubstr("bytes"));
+  EXPECT_THAT(run('{' + repeated("a", max_name_bytes) + ":echo}"), StartsWith(R"({"data":{"aaa)"));
+  EXPECT_THAT(run('{' + repeated("a", max_name_bytes + 1) + ":echo}"), HasSubstr("a name has more than"));
   EXPECT_THAT(run('{' + aliases("echo", max_root_fields) + '}'), StartsWith(R"({"data":{"a0")"));
   EXPECT_THAT(run('{' + aliases("echo", max_root_fields + 1) + '}'), HasSubstr("top-level fields"));
 }
@@ -177,6 +180,16 @@ TEST_F(GraphQlTest, StopsAtTheResponseLimitAlsoIfValuesAreDiscarded) {
     EXPECT_THAT(run("{node{" + aliases(field, 200) + "}}"), HasSubstr("request a smaller page"));
     EXPECT_LT(resolved.size(), 200U);
   }
+}
+
+TEST_F(GraphQlTest, AsksForMemoryWhileItWritesOneField) {
+  may_grow = [](std::size_t) { return false; };
+  EXPECT_EQ(run("{node{name}}"), R"({"data":{"node":{"name":"n"}}})") << "a small response needs no permission";
+  may_grow = [](std::size_t bytes) { return bytes < 3 * MiB; };
+  EXPECT_GT(run("{node{" + aliases("large", 2) + "}}").size(), 2 * MiB);
+  resolved.clear();
+  EXPECT_THAT(run("{node{" + aliases("large", 20) + "}}"), HasSubstr("request a smaller page"));
+  EXPECT_EQ(resolved.size(), 4U);
 }
 
 TEST(GraphQlRequestTest, RejectsMalformedAndExcessiveJson) {

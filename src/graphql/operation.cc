@@ -93,6 +93,14 @@ bool Field::selects(std::string_view descendant) const {
       fields, [&](const Field& field) { return field.name() == descendant || field.selects(descendant); });
 }
 
+std::size_t memory_of(const std::vector<Field>& fields) {
+  std::size_t bytes = 0;
+  for (const Field& field : fields) {
+    bytes += sizeof field + field.key.size() + memory_of(field.arguments) + memory_of(field.fields);
+  }
+  return bytes;
+}
+
 std::expected<std::vector<Field>, std::vector<QueryError>> prepare(const Schema& schema, const Request& request) {
   ErrorList errors(request.document);
   const auto failure = [&] { return std::unexpected(errors.take()); };

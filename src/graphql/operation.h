@@ -7,6 +7,7 @@
 // The module performs no I/O. The caller resolves the top-level fields, and may wait while it does so.
 #pragma once
 
+#include <cstddef>
 #include <expected>
 #include <string>
 #include <string_view>
@@ -31,6 +32,9 @@ struct Field {
   // Returns whether a field with this name is selected anywhere below this one, so that a resolver can avoid work.
   bool selects(std::string_view descendant) const;
 };
+
+// Returns roughly how many bytes the fields occupy.
+std::size_t memory_of(const std::vector<Field>& fields);
 
 // Parses and validates the document, chooses the operation and coerces its variables. Returns the top-level fields,
 // which refer to `schema`, or at least one error.

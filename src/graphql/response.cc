@@ -5,10 +5,12 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "graphql/limits.h"
 
 namespace hansa::graphql {
 namespace {
+
+constexpr std::string_view errors_start = R"(},"errors":[)";
+constexpr std::string_view errors_end = "]}";
 
 bool is_plain_json(char byte) {
   const auto code = static_cast<unsigned char>(byte);
@@ -68,18 +70,21 @@ std::string request_error_response(const std::vector<QueryError>& errors) {
 }
 
 void ResponseWriter::add(const Field& field, const Output& output) {
-  if (!failed_) failed_ = !write_member(field, output) || is_too_large();
+  if (failed_) return;
+  failed_ = !write_member(field, output) || !may_continue();
+  // Otherwise finish() might have to copy the whole response.
+  if (!failed_) data_.reserve(data_.size() + errors_start.size() + errors_.size() + errors_end.size());
 }
 
 std::string ResponseWriter::finish() && {
-  if (is_too_large()) {
-    return request_error_response({{"the response has more than " + std::to_string(max_response_bytes) +
-                                        " bytes; request a smaller page or fewer fields",
+  if (too_large_) {
+    return request_error_response({{"the response is too large (the limit is " + std::to_string(max_response_bytes) +
+                                        " bytes); request a smaller page or fewer fields",
                                     limit_exceeded}});
   }
   if (failed_) return response_without_data(errors_);
-  data_ += errors_.empty() ? "}}" : R"(},"errors":[)" + errors_ + "]}";
-  return std::move(data_);
+  if (errors_.empty()) return std::move(data_ += "}}");
+  return std::move(data_.append(errors_start).append(errors_).append(errors_end));
 }
 
 bool ResponseWriter::write_member(const Field& field, const Output& output) {
@@ -92,13 +97,13 @@ bool ResponseWriter::write_member(const Field& field, const Output& output) {
 }
 
 bool ResponseWriter::write_value(const Field& field, Type type, const Output& output) {
-  if (is_too_large()) return false;
+  if (!may_continue()) return false;
   const std::size_t start = data_.size();
   if (std::holds_alternative<std::monostate>(output.value)) {
     if (type.is_non_null()) return fail(field, {"the field " + in_quotes(field.name()) + " is null", internal_error});
   } else if (write_present(field, type.nullable(), output)) {
     return true;
-  } else if (type.is_non_null() || is_too_large()) {
+  } else if (type.is_non_null() || !may_continue()) {
     return false;
   }
   discarded_ += data_.size() - start;
@@ -167,8 +172,12 @@ bool ResponseWriter::fail(const Field& field, QueryError error) {
   return false;
 }
 
-bool ResponseWriter::is_too_large() const {
-  return data_.size() + discarded_ > max_response_bytes;
+bool ResponseWriter::may_continue() {
+  const std::size_t written = data_.size() + errors_.size() + discarded_;
+  if (too_large_ || written <= granted_) return !too_large_;
+  granted_ = std::min(written + response_step_bytes, max_response_bytes);
+  too_large_ = written > max_response_bytes || (may_grow_ && !may_grow_(granted_));
+  return !too_large_;
 }
 
 }  // namespace hansa::graphql

@@ -2,12 +2,15 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
 #include "graphql/error.h"
+#include "graphql/limits.h"
 #include "graphql/operation.h"
 #include "graphql/output.h"
 
@@ -21,16 +24,20 @@ std::string request_error_response(const std::vector<QueryError>& errors);
 // Thread safety: one thread at a time.
 class ResponseWriter {
  public:
-  // `document` is the request's text, which must outlive the writer.
-  explicit ResponseWriter(std::string_view document) : document_(document) {}
+  // Returns whether the response may grow to `bytes`. A refusal ends it as max_response_bytes does.
+  using MayGrow = std::function<bool(std::size_t bytes)>;
+
+  // `document` is the request's text, which must outlive the writer. `may_grow` is asked for every
+  // response_step_bytes after the first. The response exceeds what was granted by at most one scalar.
+  explicit ResponseWriter(std::string_view document, MayGrow may_grow = nullptr)
+      : document_(document), may_grow_(std::move(may_grow)) {}
 
   // Writes a top-level field. An error makes its field null, or else the nearest parent that may be null.
   void add(const Field& field, const Output& output);
   // Returns whether "data" is null, so that further fields need not be resolved. This is also the case after
   // max_response_bytes have been written.
   bool failed() const { return failed_; }
-  std::size_t size() const { return data_.size(); }
-  std::string finish() &&;
+  std::string finish() &&;  // Takes little time, even for a large response.
 
  private:
   // These return false if the value is null because of an error that the parent must handle.
@@ -40,9 +47,12 @@ class ResponseWriter {
   bool write_object(const Field& field, const TypeDefinition& type, const Output::Object& resolve);
   bool write_list(const Field& field, Type element, const Output::List& elements);
   bool fail(const Field& field, QueryError error);
-  bool is_too_large() const;
+  bool may_continue();
 
   std::string_view document_;
+  MayGrow may_grow_;
+  std::size_t granted_ = response_step_bytes;
+  bool too_large_ = false;
   std::string data_ = R"({"data":{)";
   std::size_t discarded_ = 0;  // Bytes that were written and then replaced by null.
   std::string errors_;         // The elements of "errors".

@@ -28,6 +28,12 @@ std::optional<std::int32_t> Value::integer() const {
   return number;
 }
 
+std::size_t memory_of(const Value& value) {
+  std::size_t bytes = sizeof(Value) + value.text.size() + value.name.size();
+  for (const Value& item : value.items) bytes += memory_of(item);
+  return bytes;
+}
+
 bool same_value(const Value& left, const Value& right) {
   if (left.kind != right.kind || left.text != right.text || left.items.size() != right.items.size()) return false;
   if (left.kind != Value::Kind::object) return std::ranges::equal(left.items, right.items, same_value);

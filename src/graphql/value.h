@@ -1,6 +1,7 @@
 // Input values: literals in a document, variables from JSON, and the arguments that a resolver receives.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -30,6 +31,9 @@ struct Value {
   // Returns nullopt unless this is an integer of at most 32 bits, which is the range of GraphQL's Int.
   std::optional<std::int32_t> integer() const;
 };
+
+// Returns roughly how many bytes a value occupies.
+std::size_t memory_of(const Value& value);
 
 // Compares two values. The order of an object's members does not matter.
 bool same_value(const Value& left, const Value& right);

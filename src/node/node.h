@@ -195,6 +195,7 @@ struct Options {
   std::size_t history_bytes = meta::default_history_bytes;        // Bytes of metadata changes kept for subscribers.
   bool own_metadata_thread = true;                                // False in the simulator.
   std::function<void()> on_metadata_thread;  // Optional. Called when the metadata thread of a single node starts.
+  std::function<void()> on_search_thread;    // Optional. Called once on each thread that answers search queries.
   std::uint64_t reserve = 0;  // Bytes of disk space reserved for startup (node/reserve.h). 0 disables it.
   // Called if `root` was replaced by another directory, which any access by path could damage. The server exits here
   // without a clean shutdown. It runs on a pool thread, possibly several times. If null, the node only stops sweeping.

@@ -140,8 +140,10 @@ void NodeBase::start_periodic_sync() {
 
 void NodeBase::start_search() {
   if (!options_.search) return;
-  search::Options options{
-      .path = options_.root + "/search.db", .secret = secret(), .own_threads = options_.own_metadata_thread};
+  search::Options options{.path = options_.root + "/search.db",
+                          .secret = secret(),
+                          .own_threads = options_.own_metadata_thread,
+                          .on_query_thread = options_.on_search_thread};
   if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
   search_ = search::make_service({.store = metadata(),
                                   .catalog = *catalog_,

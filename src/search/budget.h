@@ -1,4 +1,4 @@
-// Budget limits the time of a query, and the stored data that the queries of one session may read.
+// Budget limits the time of a query, and the memory that the results of one session may take.
 //
 // Thread safety: not thread-safe.
 #pragma once

@@ -262,7 +262,6 @@ void read_manifest_body(std::string_view body, ManifestFields& fields) {
   fields.annotations = text_map_of(root["annotations"]);
   fields.layers.clear();
   fields.children.clear();
-  if (!fields.is_index) fields.config = layer_of(root["config"]);
   for_each_item(root[fields.is_index ? "manifests" : "layers"], [&fields](simdjson::dom::element item) {
     if (fields.layers.size() + fields.children.size() == oci::max_references) return;
     Layer descriptor = layer_of(JsonValue(simdjson::dom::element(item)));

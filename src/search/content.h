@@ -96,7 +96,8 @@ struct ManifestFields {
   std::vector<Layer> layers;
   std::vector<Child> children;
 };
-// Replaces the annotations and the references of `fields` with those of the manifest's body.
+// Replaces the annotations, the layers and the children of `fields` with those of the manifest's body. It keeps the
+// configuration, because the index reads that blob, and only the record shows that it belongs to the repository.
 void read_manifest_body(std::string_view body, ManifestFields& fields);
 
 // Returns the content without the configuration. Its state is `pending` if add_config() should follow.

@@ -10,6 +10,14 @@ std::size_t memory_of(const ManifestRow& row) {
   return sizeof row + row.outline.blobs.size() * sizeof(BlobSize) + row.outline.children.size() * sizeof(Child);
 }
 
+// An entry of a list or a map takes far more memory than its few stored bytes.
+std::size_t overhead_of(const Summary& summary, const Extras& extras) {
+  constexpr std::size_t map_node_bytes = sizeof(TextMap::value_type) + 4 * sizeof(void*);
+  const std::size_t steps = extras.history.size();
+  return (summary.layers.size() + steps) * sizeof(Layer) + steps * sizeof(BuildStep) +
+         (extras.annotations.size() + extras.labels.size()) * map_node_bytes;
+}
+
 void add_history(std::vector<BuildStep> steps, Manifest& manifest) {
   if (steps.empty()) {
     for (const Layer& layer : manifest.layers) manifest.history.push_back({.layer = layer, .step = std::nullopt});
@@ -133,7 +141,7 @@ Result<ImageReader::Document> ImageReader::document(const ManifestRow& row, bool
   Document document;
   HANSA_TRY(const std::size_t bytes,
             rows_.document(row.id, document.summary, with_extras ? &document.extras : nullptr));
-  HANSA_CHECK(budget_.spend(bytes));
+  HANSA_CHECK(budget_.spend(bytes + overhead_of(document.summary, document.extras)));
   return document;
 }
 

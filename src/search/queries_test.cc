@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "accounts/preferences.h"
+#include "search/content.h"
+#include "search/query_pool.h"
 #include "search/testing/fixture.h"
 
 namespace hansa::search::testing {
@@ -67,7 +69,7 @@ TEST_F(Queries, ImageCombinesManifestAndConfiguration) {
 TEST_F(Queries, RepositorySummarizesItsTags) {
   const std::string newer = push("app", "b", config("amd64", 2022), {"base", "top"});
   const std::string older = push("app", "a", config("arm64", 2021), {"base"});
-  const std::string untagged = push("app", "", config("arm64", 2021), {"unused"});
+  push("app", "", config("arm64", 2021), {"unused"});
   push("only-untagged", "");
   const Repository found = repository("app");
   EXPECT_EQ(found.newest->tag, "b");
@@ -75,10 +77,9 @@ TEST_F(Queries, RepositorySummarizesItsTags) {
   EXPECT_EQ(found.size, newer.size() + older.size() + 2 * config("amd64").size() + 7);
   EXPECT_EQ(found.platforms, (std::vector<Platform>{{"linux", "arm64"}, {"linux", "amd64"}}));
   EXPECT_EQ(names_of(repositories()), Names{"app"});
-  const StorageUse use = ask(&Session::storage, PageRequest{}).value();
-  ASSERT_EQ(use.repositories.total, 2U);
-  EXPECT_EQ(use.repositories.items[0].size, found.size + untagged.size() + 6);
-  EXPECT_EQ(use.size, use.repositories.items[0].size + use.repositories.items[1].size);
+  const Totals totals = ask(&Session::totals).value();
+  EXPECT_EQ(totals.repositories, 1U);
+  EXPECT_EQ(totals.size, found.size);
 }
 
 TEST_F(Queries, RepositoriesAreRankedFilteredSortedAndPaged) {
@@ -95,10 +96,6 @@ TEST_F(Queries, RepositoriesAreRankedFilteredSortedAndPaged) {
   EXPECT_EQ(page.total, 4U);
   EXPECT_EQ(names_of(repositories({.page = {.limit = 1, .sort = Sort::name_descending}})), Names{"x/web/y"});
   EXPECT_EQ(names_of(repositories({.page = {.limit = 1, .sort = Sort::size}})), Names{"team/myweb"});
-  const Facets facets = ask(&Session::facets, "web").value();
-  EXPECT_EQ(facets.repositories, 3U);
-  EXPECT_EQ(facets.arch.at(0).value, "amd64");
-  EXPECT_EQ(facets.arch.at(0).count, 2U);
   const RepositoryQuery too_long{.text = std::string(max_text_bytes + 1, 'a')};
   EXPECT_TRUE(fails_with(ask(&Session::repositories, too_long), ErrorCode::invalid));
 }
@@ -246,10 +243,10 @@ TEST_F(Queries, NothingRevealsAnUnreadableRepository) {
   EXPECT_EQ(images({.repository = "secret"}).total, 0U);
   EXPECT_EQ(images({.digest = digest("top").text()}).total, 0U);
   EXPECT_EQ(related(Relation::derived, "open", "v1"), Names{});
-  const Facets facets = ask(&Session::facets, "").value();
-  EXPECT_EQ(facets.platforms, (std::vector<Platform>{{"linux", "amd64"}}));
-  EXPECT_EQ(facets.tags, 1U);
-  EXPECT_EQ(ask(&Session::storage, PageRequest{})->size, facets.size);
+  const Totals totals = ask(&Session::totals).value();
+  EXPECT_EQ(totals.platforms, (std::vector<Platform>{{"linux", "amd64"}}));
+  EXPECT_EQ(totals.tags, 1U);
+  EXPECT_EQ(totals.size, repository("open").size);
   for (const std::string hidden : {"secret", "absent"}) {
     EXPECT_TRUE(fails_with(image(hidden, "v1"), ErrorCode::denied));
     EXPECT_TRUE(fails_with(ask(&Session::repository, hidden, Detail{}), ErrorCode::denied));
@@ -258,6 +255,29 @@ TEST_F(Queries, NothingRevealsAnUnreadableRepository) {
   }
   const RelatedQuery foreign{.repository = "open", .reference = "v1", .manifest = digest(secret).text()};
   EXPECT_TRUE(fails_with(ask(&Session::related, foreign), ErrorCode::not_found));
+}
+
+TEST_F(Queries, RequestsWaitForATurnAndPushesDoNot) {
+  Search& search = *node->search();
+  std::vector<io::Semaphore::Permit> turns;
+  while (turns.size() < max_concurrent_queries) turns.push_back(run(search.take_turn()).value());
+  push("app", "v1");
+  const auto refused = run(search.take_turn());
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, ErrorCode::too_many);
+  EXPECT_EQ(node->search()->statistics().limited_queries, 1U);
+  turns.pop_back();
+  EXPECT_TRUE(run(search.take_turn()));
+}
+
+TEST_F(Queries, ResultsAreLimitedByTheirMemoryAndNotByTheirStoredSize) {
+  std::string history = R"(,"history":[{})";
+  for (std::size_t i = 1; i < max_build_steps; ++i) history += R"(,{"empty_layer":true})";
+  const std::string child = push("app", "", config("amd64", 2020, history + "]"));
+  const std::size_t copies = max_result_bytes / (max_build_steps * sizeof(HistoryEntry)) * 5 / 4;
+  put_body("app", "v1", index(Names(copies, child)));
+  EXPECT_EQ(image("app", "v1")->manifests.size(), copies);
+  EXPECT_TRUE(fails_with(image("app", "v1", {.history = true}), ErrorCode::too_large));
 }
 
 // Lets each user read the repositories whose names start with the user's.

@@ -106,15 +106,9 @@ Result<Page<Image>> QueryRunner::images(const ImageQuery& query) {
   return read_images(query, &manifests);
 }
 
-Result<Facets> QueryRunner::facets(const std::string& text) {
-  HANSA_CHECK(check_texts({text}));
+Result<Totals> QueryRunner::totals() {
   ReadSet read_set = readable();
-  return count_facets(table_, read_set, without_outer_slashes(text));
-}
-
-Result<StorageUse> QueryRunner::storage(const PageRequest& page) {
-  ReadSet read_set = readable();
-  return select_storage(table_, read_set, page);
+  return count_totals(table_, read_set);
 }
 
 Result<Repository> QueryRunner::repository(const std::string& name, const Detail& detail) {

@@ -30,8 +30,7 @@ class QueryRunner {
 
   Result<Page<Repository>> repositories(const RepositoryQuery& query);
   Result<Page<Image>> images(const ImageQuery& query);
-  Result<Facets> facets(const std::string& text);
-  Result<StorageUse> storage(const PageRequest& page);
+  Result<Totals> totals();
   Result<Repository> repository(const std::string& name, const Detail& detail);
   Result<Image> image(const std::string& repository, const std::string& reference, const Detail& detail);
   Result<Page<Image>> related(const RelatedQuery& query);

@@ -20,7 +20,6 @@ using TextMap = std::map<std::string, std::string>;
 // What a manifest is, judged by its media types. `index` is an index of images. Another index has the kind of its
 // artifact type, or else of its first child.
 enum class Kind : std::uint8_t { image, index, helm_chart, signature, sbom, other };
-std::string_view to_string(Kind kind);  // Returns the name of the enumerator.
 
 struct Platform {
   std::string os;
@@ -159,32 +158,12 @@ struct Page {
   std::uint64_t total = 0;  // Matches on all pages.
 };
 
-struct FacetValue {
-  std::string value;
-  std::uint64_t count = 0;  // Repositories.
-};
-// The values by which matching repositories can be filtered, most frequent first.
-struct Facets {
+// Of the repositories that have tags.
+struct Totals {
   std::uint64_t repositories = 0;
-  std::uint64_t signed_repositories = 0;  // Those whose newest image has a signature.
   std::uint64_t tags = 0;
   std::uint64_t size = 0;           // The sum of Repository::size.
   std::vector<Platform> platforms;  // Those that occur, in order.
-  std::vector<FacetValue> os;
-  std::vector<FacetValue> arch;
-  std::vector<FacetValue> kinds;  // As named by to_string(Kind).
-};
-
-struct RepositoryStorage {
-  std::string name;
-  std::uint64_t size = 0;         // Of all its manifests and their distinct blobs, whether tagged or not.
-  std::uint64_t tagged_size = 0;  // Repository::size.
-  std::uint64_t tags = 0;
-  std::uint64_t manifests = 0;
-};
-struct StorageUse {
-  Page<RepositoryStorage> repositories;  // Largest first.
-  std::uint64_t size = 0;                // The sum over all pages. A blob counts once for each repository that has it.
 };
 
 // The state of this node's index.

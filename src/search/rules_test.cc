@@ -14,6 +14,13 @@
 namespace hansa::search {
 namespace {
 
+TEST(SearchContent, OnlyTheRecordNamesTheConfigurationToRead) {
+  ManifestFields fields;
+  fields.config.digest = "recorded";
+  read_manifest_body(R"({"config":{"digest":"other"},"layers":[]})", fields);
+  EXPECT_EQ(describe_manifest(fields).summary.config.digest, "recorded");
+}
+
 TEST(Rank, FollowsZot) {
   EXPECT_EQ(rank_of("", "a/b"), 1);
   EXPECT_EQ(rank_of("foo/bar", "foo/bar"), 0);

@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,6 +24,7 @@
 
 #include "auth/access.h"
 #include "base/result.h"
+#include "io/semaphore.h"
 #include "io/task.h"
 #include "search/results.h"
 
@@ -31,7 +33,7 @@ namespace hansa::search {
 inline constexpr std::size_t max_text_bytes = 256;    // Of a search text and of each value of a filter.
 inline constexpr std::size_t max_filter_values = 64;  // In each list of a filter.
 inline constexpr std::size_t max_page_items = 10'000;
-inline constexpr std::size_t max_result_bytes = 32UL * 1024 * 1024;  // Of the stored data that one session reads.
+inline constexpr std::size_t max_result_bytes = 32UL * 1024 * 1024;  // Of the results of one session, in memory.
 
 // Ties are broken by repository name and then by tag, so that pages are stable.
 enum class Sort : std::uint8_t {
@@ -110,12 +112,12 @@ struct RelatedQuery {
 class Session {
  public:
   virtual ~Session() = default;
+  // Returns false if results may lack something that was pushed before the session was opened.
+  virtual bool is_current() const = 0;
+
   virtual io::Task<Result<Page<Repository>>> repositories(RepositoryQuery query) = 0;
   virtual io::Task<Result<Page<Image>>> images(ImageQuery query) = 0;
-  // Counts the values of the repositories that match `text`, which is RepositoryQuery::text.
-  virtual io::Task<Result<Facets>> facets(std::string text) = 0;
-  // Lists repositories, also those without tags. PageRequest::sort is ignored.
-  virtual io::Task<Result<StorageUse>> storage(PageRequest page) = 0;
+  virtual io::Task<Result<Totals>> totals() = 0;
 
   // Returns a repository that has a manifest, even if it has no tag.
   virtual io::Task<Result<Repository>> repository(std::string name, Detail detail) = 0;
@@ -133,6 +135,13 @@ class Search {
   // with ErrorCode::unavailable if other reads would. The session must not outlive this object.
   virtual io::Task<Result<std::unique_ptr<Session>>> open(auth::Access caller) = 0;
   virtual Status status() const = 0;  // Anyone may see it.
+
+  // A result can be large, so a request holds a turn from the start of a query until it has destroyed the result.
+  // Fails with ErrorCode::too_many if none becomes free in time. Open the session first, because that may wait.
+  virtual io::Task<Result<io::Semaphore::Permit>> take_turn() = 0;
+  // Runs other work of a request on the threads of the queries, where it delays no pull and no push. Fails like
+  // take_turn() without having run `work`.
+  virtual io::Task<Result<void>> compute(std::function<void()> work) = 0;
 };
 
 }  // namespace hansa::search

@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
-#include <map>
 #include <set>
-
 #include <utility>
 
 #include "search/image_tree.h"
@@ -13,8 +11,7 @@
 namespace hansa::search {
 namespace {
 
-// Each list of Facets has at most this many values, because pushes choose the platforms.
-constexpr std::size_t max_facet_values = 256;
+constexpr std::size_t max_listed_platforms = 256;  // In Totals. Pushes can invent any number of platforms.
 
 // Collects the requested page from matches that arrive in the order of their names. It keeps only the best of them, so
 // its memory does not grow with the table.
@@ -146,34 +143,6 @@ bool accepts_image(const ImageQuery& query, const ManifestSet* manifests, const 
   });
 }
 
-// Counts the repositories that have each value.
-class FacetCounter {
- public:
-  // `value` must outlive the counter.
-  void add(std::string_view value, const RepositoryEntry& repository) {
-    if (value.empty()) return;
-    Count& count = counts_[value];
-    if (std::exchange(count.last, &repository) != &repository) ++count.repositories;
-  }
-
-  std::vector<FacetValue> values() const {
-    std::vector<FacetValue> values;
-    for (const auto& [value, count] : counts_) values.push_back({std::string(value), count.repositories});
-    std::ranges::sort(values, [](const FacetValue& a, const FacetValue& b) {
-      return a.count != b.count ? a.count > b.count : a.value < b.value;
-    });
-    values.resize(std::min(values.size(), max_facet_values));
-    return values;
-  }
-
- private:
-  struct Count {
-    std::uint64_t repositories = 0;
-    const RepositoryEntry* last = nullptr;
-  };
-  std::map<std::string_view, Count> counts_;
-};
-
 std::string_view last_segment(std::string_view path) {
   return path.substr(path.rfind('/') + 1);  // Without a slash, this starts at 0.
 }
@@ -235,54 +204,21 @@ Result<Page<Match>> select_images(const Table& table, ReadSet& readable, const I
   return std::move(page).finish(readable);
 }
 
-Result<Facets> count_facets(const Table& table, ReadSet& readable, std::string_view text) {
-  Facets facets;
-  FacetCounter os;
-  FacetCounter arch;
-  FacetCounter kinds;
+Result<Totals> count_totals(const Table& table, ReadSet& readable) {
+  Totals totals;
   std::set<Platform> platforms;
   table.for_each([&](const RepositoryEntry& repository) {
-    if (repository.tags.empty() || !rank_of(text, repository.name) || !readable.contains(repository)) return;
-    const TagEntry& newest = repository.tags[repository.newest];
-    ++facets.repositories;
-    if (newest.is_signed) ++facets.signed_repositories;
-    facets.tags += repository.tags.size();
-    facets.size = add_sizes(facets.size, repository.size);
-    kinds.add(to_string(newest.kind), repository);
+    if (repository.tags.empty() || !readable.contains(repository)) return;
+    ++totals.repositories;
+    totals.tags += repository.tags.size();
+    totals.size = add_sizes(totals.size, repository.size);
     for (const auto& [platform, configured] : repository.platforms) {
-      if (!configured) continue;
-      os.add(platform.os, repository);
-      arch.add(platform.arch, repository);
-      if (platforms.size() < max_facet_values) platforms.insert(platform);
+      if (configured && platforms.size() < max_listed_platforms) platforms.insert(platform);
     }
   });
   HANSA_CHECK(readable.finish());
-  facets.platforms.assign(platforms.begin(), platforms.end());
-  facets.os = os.values();
-  facets.arch = arch.values();
-  facets.kinds = kinds.values();
-  return facets;
-}
-
-Result<StorageUse> select_storage(const Table& table, ReadSet& readable, const PageRequest& page) {
-  StorageUse use;
-  PageCollector collector({.offset = page.offset, .limit = page.limit, .sort = Sort::size});
-  table.for_each([&](const RepositoryEntry& repository) {
-    if (!readable.contains(repository)) return;
-    use.size = add_sizes(use.size, repository.stored_size);
-    collector.add(descending(repository.stored_size), {.repository = &repository});
-  });
-  HANSA_TRY(const auto matches, std::move(collector).finish(readable));
-  use.repositories.total = matches.total;
-  for (const Match& match : matches.items) {
-    const RepositoryEntry& repository = *match.repository;
-    use.repositories.items.push_back({.name = repository.name,
-                                      .size = repository.stored_size,
-                                      .tagged_size = repository.size,
-                                      .tags = repository.tags.size(),
-                                      .manifests = repository.manifests});
-  }
-  return use;
+  totals.platforms.assign(platforms.begin(), platforms.end());
+  return totals;
 }
 
 }  // namespace hansa::search

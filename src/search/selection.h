@@ -46,7 +46,6 @@ Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, c
 // Ignores ImageQuery::digest. If `manifests` is not null, a tag must lead to one of them.
 Result<Page<Match>> select_images(const Table& table, ReadSet& readable, const ImageQuery& query,
                                   const ManifestSet* manifests);
-Result<Facets> count_facets(const Table& table, ReadSet& readable, std::string_view text);
-Result<StorageUse> select_storage(const Table& table, ReadSet& readable, const PageRequest& page);
+Result<Totals> count_totals(const Table& table, ReadSet& readable);
 
 }  // namespace hansa::search

@@ -28,14 +28,14 @@ class IndexSession final : public Session {
   IndexSession(Shared& shared, Caller caller, io::Clock& clock, bool current)
       : shared_(shared), caller_(std::move(caller)), budget_(clock), current_(current) {}
 
+  bool is_current() const override { return current_; }
   io::Task<Result<Page<Repository>>> repositories(RepositoryQuery query) override {
     return run(&QueryRunner::repositories, std::move(query));
   }
   io::Task<Result<Page<Image>>> images(ImageQuery query) override {
     return run(&QueryRunner::images, std::move(query));
   }
-  io::Task<Result<Facets>> facets(std::string text) override { return run(&QueryRunner::facets, std::move(text)); }
-  io::Task<Result<StorageUse>> storage(PageRequest page) override { return run(&QueryRunner::storage, page); }
+  io::Task<Result<Totals>> totals() override { return run(&QueryRunner::totals); }
   io::Task<Result<Repository>> repository(std::string name, Detail detail) override {
     return run(&QueryRunner::repository, std::move(name), detail);
   }
@@ -62,7 +62,7 @@ class IndexSession final : public Session {
       HANSA_TRY(answer, std::move(result));
       return {};
     };
-    auto done = co_await shared_.pool.run(std::move(query));
+    auto done = co_await shared_.pool.run_query(std::move(query));
     if (!done) co_return for_client(std::move(done).error());
     co_return answer;
   }
@@ -98,7 +98,7 @@ class IndexService final : public Service {
       : ports_(ports),
         reader_(ports.catalog, options.max_staleness),
         shared_{.index = {ports.disk, ports.clock, options.path, owner_of(options.secret)},
-                .pool = {ports.clock, options.own_threads},
+                .pool = {ports.clock, options.own_threads, options.on_query_thread},
                 .read_sets = {},
                 .log = ports.log},
         indexer_(ports, shared_.index, options.own_threads) {}
@@ -106,6 +106,8 @@ class IndexService final : public Service {
   void start(io::TaskScope& scope) override { indexer_.run(scope); }
   io::Task<void> stop() override { return indexer_.close(); }
   Status status() const override { return indexer_.status(); }
+  io::Task<Result<io::Semaphore::Permit>> take_turn() override { return shared_.pool.take_turn(); }
+  io::Task<Result<void>> compute(std::function<void()> work) override { return shared_.pool.run(std::move(work)); }
 
   io::Task<Result<std::unique_ptr<Session>>> open(auth::Access access) override {
     meta::Revision newest_commit = 0;

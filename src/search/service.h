@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +35,7 @@ struct Options {
   std::string secret;  // Of the registry. The file stores a hash of it, which reveals a file of another registry.
   std::optional<io::Duration> max_staleness = std::nullopt;  // As for registry::ConsistentReader.
   bool own_threads = true;                                   // False in the simulator.
+  std::function<void()> on_query_thread = nullptr;           // Called once on each own thread that answers queries.
 };
 
 // The figures for the metrics. The counts of queries are cumulative.

@@ -68,14 +68,11 @@ class Summarizer {
   }
 
   void add_manifests() {
-    std::vector<BlobSize> blobs;
     for (const ManifestRow& row : manifests_) {
-      add_blobs(row, blobs);
       entry_.has_attachments = entry_.has_attachments || !row.outline.subject.empty();
       if (row.outline.signs_subject != SigningTool::none) signed_.insert(row.outline.subject);
     }
     entry_.manifests = static_cast<std::uint32_t>(manifests_.size());
-    entry_.stored_size = distinct_size(std::move(blobs));
   }
 
   void add_tag(const TagRow& tag, const ManifestRow& root) {

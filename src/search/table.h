@@ -63,7 +63,6 @@ struct RepositoryEntry {
   Instant updated = unknown_time;
   Instant tagged = unknown_time;
   std::uint64_t size = 0;
-  std::uint64_t stored_size = 0;  // RepositoryStorage::size.
   std::uint64_t downloads = 0;
   std::uint64_t stars = 0;
   std::vector<LeafEntry> leaves;

@@ -231,6 +231,7 @@ Result<void> Application::start_node() {
   node::Options options = node_options(config_);
   options.mirror = mirroring_->node_options();
   options.search = config_.extensions.search;
+  options.on_search_thread = io::asio::lower_priority;
   options.open_blobs = limits_.open_blobs;
   options.max_uploads = limits_.limits.uploads;
   options.max_uploads_per_client = limits_.limits.uploads_per_client;

@@ -133,18 +133,28 @@ def push_catalog(server, user=None):
     return pushed
 
 
+def answer_of(send):
+    """Repeats a request while the index is late, as it may be on a loaded machine. Decodes the body into `.json`."""
+    response = None
+
+    def is_current():
+        nonlocal response
+        response = send()
+        return response.headers.get('Hansa-Search-Index') != 'late'
+
+    ht.wait_for(is_current, 60, 'an index that is up to date')
+    response.json = json.loads(response.body)
+    return response
+
+
 def post(server, query, variables=None, user=None, **more):
     """Returns the response, with the decoded body in `.json`. `more` has further members of the request."""
     body = json.dumps({'query': query, 'variables': variables, **more})
-    response = server.request('POST', PATH, body, {'Content-Type': 'application/json'}, user)
-    response.json = json.loads(response.body)
-    return response
+    return answer_of(lambda: server.request('POST', PATH, body, {'Content-Type': 'application/json'}, user))
 
 
 def get(server, query, user=None, **more):
-    response = server.request('GET', f'{PATH}?{urllib.parse.urlencode({"query": query, **more})}', user=user)
-    response.json = json.loads(response.body)
-    return response
+    return answer_of(lambda: server.request('GET', f'{PATH}?{urllib.parse.urlencode({"query": query, **more})}', user=user))
 
 
 def data(server, query, variables=None, user=None):

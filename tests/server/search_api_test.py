@@ -1,7 +1,9 @@
 """Tests zot's extension endpoints on one node: the GraphQL API, mgmt, userprefs and discovery."""
 import contextlib
 import json
+import os
 import pathlib
+import socket
 import tempfile
 import unittest
 
@@ -15,6 +17,7 @@ JSON = {'Content-Type': 'application/json'}
 
 
 def toggle(server, user, repository, action='toggleStar'):
+    sc.post(server, '{Catalog {RepoCount}}', user=user)  # Waits for the index, which decides whether a repository exists.
     return server.request('PUT', f'/v2/_zot/ext/userprefs?action={action}&repo={repository}', user=user)
 
 
@@ -205,6 +208,34 @@ class Queries(unittest.TestCase):
         self.assertEqual(toggle(self.server, None, 'team/app').status, 403)
 
 
+class Load(ht.TestCase):
+    def test_unread_large_responses_block_only_other_large_responses(self):
+        server = self.server(config=sc.ENABLED)
+        sc.await_index(server)
+        app = sc.Repository(server, 'app')
+        app.image(['v1'], ['layer'], '2024-01-01', notes=sc.annotations(description='x' * 16_000))
+        small = '{Image(image: "app:v1") {Tag}}'
+        self.assertEqual(sc.data(server, small), {'Tag': 'v1'})
+        body = json.dumps({'query': small.replace('Tag', ' '.join(f'a{n}: Description' for n in range(800)))})
+
+        def is_refused():
+            client = self.enterContext(socket.socket())
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            client.settimeout(60)
+            client.connect(('127.0.0.1', server.port))
+            client.sendall(f'POST {sc.PATH} HTTP/1.1\r\nHost: registry\r\nContent-Type: application/json\r\n'
+                           f'Content-Length: {len(body)}\r\n\r\n{body}'.encode())
+            return client.recv(12, socket.MSG_WAITALL) == b'HTTP/1.1 429'
+
+        self.assertFalse(is_refused())
+        self.assertTrue(any(is_refused() for _ in range(30)))
+        app.image(['v2'], ['layer'], '2024-01-02')
+        self.assertEqual(sc.data(server, small.replace('v1', 'v2')), {'Tag': 'v2'})
+        pid = server.process.pid
+        priorities = {os.getpriority(os.PRIO_PROCESS, int(thread)) for thread in os.listdir(f'/proc/{pid}/task')}
+        self.assertIn(min(os.getpriority(os.PRIO_PROCESS, pid) + 10, 19), priorities, 'queries run at a low priority')
+
+
 class Users(ht.TestCase):
     def protected_server(self, **more):
         rights = {'repositories': {'**': {'policies': []}, 'base/**': {'anonymousPolicy': ['read'], 'defaultPolicy': ['read']},
@@ -232,8 +263,8 @@ class Users(ht.TestCase):
         hidden = sc.Repository(server, 'secret/app', 'root')
         sc.push_application(hidden)
         hidden.image(['v3'], ['alpine-3.20', 'secret'], '2025-01-01', 'plan9/mips')
-        self.assertEqual(toggle(server, 'root', 'secret/app').status, 200)
         self.assertEqual(sc.data(server, '{Repository(name: "secret/app") {TagCount}}', user='root'), {'TagCount': 4})
+        self.assertEqual(toggle(server, 'root', 'secret/app').status, 200)
         for old, new in zip(before, answers(), strict=True):
             self.assertEqual(old, new)
         self.assertEqual(before[0][0], 404)
@@ -282,6 +313,18 @@ class Users(ht.TestCase):
         query = json.dumps({'query': '{Repository(name: "team/app") {IsBookmarked}}'})
         answer = json.loads(server.request('POST', sc.PATH, query, headers).body)
         self.assertEqual(answer, {'data': {'Repository': {'IsBookmarked': False}}})
+
+    def test_a_key_finds_nothing_outside_its_scopes(self):
+        server = self.server(users={'bob': 'secret'}, config=sc.ENABLED | {'http': {'auth': {'apikey': True}}})
+        sc.await_index(server, 'bob')
+        for name in ('team/app', 'other/app'):
+            server.push_image(name, 'v1', user='bob')
+            self.assertEqual(toggle(server, 'bob', name).status, 200)
+        created = server.request('POST', '/zot/auth/apikey', json.dumps({'scopes': ['repository:team/**:pull']}), user='bob')
+        key = 'bob:' + json.loads(created.body)['apiKey']
+        for user, names in (('bob', ['other/app', 'team/app']), (key, ['team/app'])):
+            found = sc.data(server, '{StarredRepos {Results {Name}}}', user=user)['Results']
+            self.assertEqual(sorted(row['Name'] for row in found), names)
 
     def test_mgmt_needs_no_login_and_follows_a_reload(self):
         server = self.server(users={'bob': 'secret'}, config=sc.ENABLED)

@@ -1,6 +1,9 @@
 #include "api/search/endpoint.h"
 
 #include <algorithm>
+#include <chrono>
+#include <expected>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,7 +18,6 @@
 #include "graphql/response.h"
 #include "http/protocol/text.h"
 #include "http/server/client_network.h"
-#include "io/wait.h"
 
 namespace hansa::api::search {
 namespace {
@@ -24,6 +26,9 @@ constexpr std::string_view bad_input_code = "BAD_USER_INPUT";
 constexpr std::string_view not_found_code = "NOT_FOUND";
 constexpr std::string_view unavailable_code = "UNAVAILABLE";
 constexpr std::string_view unsupported_code = "NOT_ENABLED";
+
+// Some fields ask the access policy, so even a response of limited size could keep a thread for long.
+constexpr io::Duration max_write_time = std::chrono::seconds(10);  // For one top-level field.
 
 http::Response graphql_response(int status, std::string json) {
   http::Response response = json_response(std::move(json));
@@ -44,15 +49,13 @@ Result<graphql::Request> request_from_url(const http::Request& request) {
                           .variables = std::move(variables)};
 }
 
-io::Task<Result<graphql::Request>> read_request(Call& call) {
-  http::Request& request = call.request;
+io::Task<Result<graphql::Request>> read_request(http::Request& request, BodyMemory::Reservation& memory) {
   if (request.method != http::Method::post) co_return request_from_url(request);  // zli also sends a body, unused.
   const std::string_view type = request.headers.get("Content-Type").value_or("");
   if (!http::same_name(http::trimmed(type.substr(0, type.find(';'))), "application/json")) {
     co_return make_error(ErrorCode::invalid, Subject::request,
                          "transport not supported; send a POST request with Content-Type: application/json");
   }
-  BodyMemory::Reservation memory(*call.services.bodies, http::client_network(request.connection.client));
   HANSA_CO_TRY(const std::string body,
                co_await read_body(request, graphql::max_request_bytes, Subject::request, memory));
   co_return graphql::parse_request(body);
@@ -74,6 +77,17 @@ graphql::QueryError query_error(const Error& error, Logger& log) {
   return {"internal error; see the log of the registry", graphql::internal_error};
 }
 
+Result<void> write_timeout() {
+  return make_error(ErrorCode::unavailable, Subject::request,
+                    "writing the response took too long; request a smaller page or fewer fields");
+}
+
+// Returns why results may be incomplete, or an empty string.
+std::string_view index_warning(const hansa::search::Status& status, bool late) {
+  if (status.state != hansa::search::Status::State::ready) return to_string(status.state);
+  return late ? "late" : "";
+}
+
 }  // namespace
 
 Endpoint::Endpoint(hansa::search::Search& search) : search_(search) {
@@ -82,25 +96,43 @@ Endpoint::Endpoint(hansa::search::Search& search) : search_(search) {
   schema_ = *std::move(schema);
 }
 
-io::Task<Result<http::Response>> Endpoint::handle(Call& call) const {
-  const Result<graphql::Request> request = co_await read_request(call);
+io::Task<Result<http::Response>> Endpoint::handle(Call& call) {
+  BodyMemory::Reservation memory(requests_, http::client_network(call.request.connection.client));
+  const Result<graphql::Request> request = co_await read_request(call.request, memory);
   if (!request) {
     if (request.error().code != ErrorCode::invalid) co_return request.error();
     co_return graphql_response(400, graphql::request_error_response({{request.error().message, bad_input_code}}));
   }
-  const auto fields = graphql::prepare(*schema_, *request);
+  const std::size_t request_bytes =
+      request->document.size() + request->operation_name.size() + graphql::memory_of(request->variables);
+  HANSA_CO_CHECK(memory.grow_to(request_bytes));
+  std::expected<std::vector<graphql::Field>, std::vector<graphql::QueryError>> fields;
+  {
+    HANSA_CO_TRY(const auto turn, co_await search_.take_turn());
+    std::function<void()> prepare = [&] { fields = graphql::prepare(*schema_, *request); };
+    HANSA_CO_CHECK(co_await search_.compute(std::move(prepare)));
+  }
   if (!fields) co_return graphql_response(422, graphql::request_error_response(fields.error()));
+  HANSA_CO_CHECK(memory.grow_to(request_bytes + graphql::memory_of(*fields)));
   co_return co_await execute(call, *request, *fields);
 }
 
 io::Task<Result<http::Response>> Endpoint::execute(Call& call, const graphql::Request& request,
-                                                   const std::vector<graphql::Field>& fields) const {
-  const auto state = search_.status().state;
+                                                   const std::vector<graphql::Field>& fields) {
   Queries queries(search_, call.access);
-  graphql::ResponseWriter writer(request.document);
-  auto memory = std::make_unique<BodyMemory::Reservation>(*call.services.responses,
-                                                          http::client_network(call.request.connection.client));
+  co_await queries.open(fields);
+  const std::string_view warning = index_warning(search_.status(), queries.is_late());
+  auto memory =
+      std::make_unique<BodyMemory::Reservation>(responses_, http::client_network(call.request.connection.client));
+  io::Clock& clock = call.services.clock;
+  io::MonotonicTime deadline;
+  Result<void> granted;
+  graphql::ResponseWriter writer(request.document, [&](std::size_t bytes) {
+    granted = clock.monotonic() < deadline ? memory->grow_to(bytes) : write_timeout();
+    return granted.has_value();
+  });
   for (const graphql::Field& field : fields) {
+    HANSA_CO_TRY(const auto turn, co_await search_.take_turn());
     Result<graphql::Output> output = graphql::Output();
     if (graphql::is_introspection(field)) {
       output = graphql::introspect(*schema_, field);
@@ -109,17 +141,18 @@ io::Task<Result<http::Response>> Endpoint::execute(Call& call, const graphql::Re
     }
     if (!output && output.error().code == ErrorCode::cancelled) co_return output.error();
     if (!output) output = graphql::Output(query_error(output.error(), call.services.log));
-    // Writing up to max_response_bytes would stall the pulls on this event loop.
-    auto write = [&] { writer.add(field, *output); };
-    co_await io::blocking(io::Pool::metadata, std::move(write));
+    std::function<void()> write = [&] {
+      deadline = clock.monotonic() + max_write_time;
+      writer.add(field, *output);
+      queries.release();  // Even destroying a large result would stall an event loop.
+    };
+    HANSA_CO_CHECK(co_await search_.compute(std::move(write)));
+    if (!granted) co_return granted.error();
     if (writer.failed()) break;
-    HANSA_CO_CHECK(memory->grow_to(writer.size()));
   }
   http::Response response = graphql_response(200, {});
   response.body = counted_text(std::move(memory), std::move(writer).finish());
-  if (state != hansa::search::Status::State::ready) {
-    response.headers.add("Hansa-Search-Index", std::string(to_string(state)));
-  }
+  if (!warning.empty()) response.headers.add("Hansa-Search-Index", std::string(warning));
   co_return response;
 }
 

@@ -2,11 +2,16 @@
 //
 // As in zot, the status is 400 if the request cannot be decoded, 422 if the document is invalid, and otherwise 200,
 // also if a query fails.
+//
+// Search shares no thread and no memory budget with pulls and pushes. Validating a document and writing a response run
+// on the threads of the queries, and a request that finds no turn or no memory gets 429.
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <vector>
 
+#include "api/body_memory.h"
 #include "api/route.h"
 #include "graphql/operation.h"
 #include "graphql/schema.h"
@@ -14,18 +19,23 @@
 
 namespace hansa::api::search {
 
-// Thread safety: immutable. `search` must outlive it.
+inline constexpr std::size_t request_memory = 32 * MiB;    // For all requests that are arriving, waiting or running.
+inline constexpr std::size_t response_memory = 128 * MiB;  // For all large responses that have not been sent.
+
+// Thread safety: thread-safe. `search` must outlive it, and it must outlive its responses.
 class Endpoint {
  public:
   explicit Endpoint(hansa::search::Search& search);
-  io::Task<Result<http::Response>> handle(Call& call) const;
+  io::Task<Result<http::Response>> handle(Call& call);
 
  private:
   io::Task<Result<http::Response>> execute(Call& call, const graphql::Request& request,
-                                           const std::vector<graphql::Field>& fields) const;
+                                           const std::vector<graphql::Field>& fields);
 
   hansa::search::Search& search_;
   std::unique_ptr<const graphql::Schema> schema_;
+  BodyMemory requests_{request_memory};
+  BodyMemory responses_{response_memory};
 };
 
 }  // namespace hansa::api::search

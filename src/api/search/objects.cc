@@ -199,12 +199,12 @@ Output referrer_output(const results::Referrer& referrer) {
   });
 }
 
-Output catalog_output(const results::Facets& facets, const results::Status& status) {
+Output catalog_output(const results::Totals& totals, const results::Status& status) {
   return object([&](std::string_view field) -> Output {
-    if (field == "RepoCount") return facets.repositories;
-    if (field == "TagCount") return facets.tags;
-    if (field == "Size") return std::to_string(facets.size);
-    if (field == "Platforms") return list(facets.platforms, platform_output);
+    if (field == "RepoCount") return totals.repositories;
+    if (field == "TagCount") return totals.tags;
+    if (field == "Size") return std::to_string(totals.size);
+    if (field == "Platforms") return list(totals.platforms, platform_output);
     if (field == "IndexState") return index_state_name(status);
     if (field == "IndexReason") return status.reason;
     if (field == "IndexPercent") return status.percent;

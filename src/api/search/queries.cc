@@ -10,6 +10,7 @@
 
 #include "api/search/arguments.h"
 #include "api/search/objects.h"
+#include "graphql/introspection.h"
 #include "oci/digest.h"
 
 namespace hansa::api::search {
@@ -58,6 +59,18 @@ bool has_child(const Field& field, std::string_view name) {
   return std::ranges::any_of(field.fields, [&](const Field& child) { return child.name() == name; });
 }
 
+bool needs_scanner(const Field& field) {
+  return field.name().contains("CVE");
+}
+
+// The state of the index needs no session, so a client can learn why other queries fail.
+bool reads_index(const Field& field) {
+  if (field.name() != "Catalog") return !graphql::is_introspection(field) && !needs_scanner(field);
+  return std::ranges::any_of(field.fields, [](const Field& child) {
+    return !child.name().starts_with("Index") && child.name() != "__typename";
+  });
+}
+
 // An empty list or an empty type accepts every referrer.
 bool has_wanted_type(const Referrer& referrer, const graphql::Value& types) {
   return types.items.empty() || std::ranges::any_of(types.items, [&](const graphql::Value& type) {
@@ -74,20 +87,22 @@ const Data& Queries::keep(Data data) {
   return *kept;
 }
 
-io::Task<Result<void>> Queries::open_session() {
-  if (!session_) {
-    HANSA_CO_TRY(session_, co_await search_.open(caller_));
+io::Task<void> Queries::open(const std::vector<Field>& fields) {
+  if (std::ranges::none_of(fields, reads_index)) co_return;
+  auto session = co_await search_.open(caller_);
+  if (session) {
+    session_ = *std::move(session);
+  } else {
+    failure_ = std::move(session).error();
   }
-  co_return Result<void>{};
 }
 
 io::Task<Result<Output>> Queries::resolve(const Field& field) {
-  kept_.reset();
   const std::string& name = field.name();
   // An empty list would say that there are no vulnerabilities.
-  if (name.contains("CVE")) co_return make_error(ErrorCode::unsupported, "cve search is disabled");
+  if (needs_scanner(field)) co_return make_error(ErrorCode::unsupported, "cve search is disabled");
+  if (failure_ && reads_index(field)) co_return *failure_;
   if (name == "Catalog") co_return co_await catalog(field);
-  HANSA_CO_CHECK(co_await open_session());
   if (name == "GlobalSearch") co_return co_await global_search(field);
   if (name == "Repository") co_return co_await repository(field);
   if (name == "ExpandedRepoInfo") co_return co_await expanded_repository(field);
@@ -181,16 +196,12 @@ Queries::Answer Queries::referrers(const Field& field) {
   co_return graphql::list(keep(*std::move(found)), referrer_output);
 }
 
-// The state of the index needs no session, so a client can learn why other queries fail.
 Queries::Answer Queries::catalog(const Field& field) {
-  hansa::search::Facets facets;
-  if (std::ranges::any_of(field.fields, [](const Field& child) {
-        return !child.name().starts_with("Index") && child.name() != "__typename";
-      })) {
-    HANSA_CO_CHECK(co_await open_session());
-    HANSA_CO_TRY(facets, co_await session_->facets({}));
+  hansa::search::Totals totals;
+  if (reads_index(field)) {
+    HANSA_CO_TRY(totals, co_await session_->totals());
   }
-  const auto& summary = keep(std::pair(std::move(facets), search_.status()));
+  const auto& summary = keep(std::pair(std::move(totals), search_.status()));
   co_return catalog_output(summary.first, summary.second);
 }
 

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <vector>
 
 #include "auth/access.h"
 #include "base/result.h"
@@ -19,8 +21,14 @@ class Queries {
  public:
   Queries(hansa::search::Search& search, const auth::Access& caller) : search_(search), caller_(caller) {}
 
-  // The result stays valid until the next call. The messages of expected errors are meant for the client.
+  // Opens one session for all `fields`, so that they share a barrier. If that fails, resolve() returns the error.
+  io::Task<void> open(const std::vector<graphql::Field>& fields);
+  // Resolves one of those fields. The result stays valid until the next call or until release(). The messages of
+  // expected errors are meant for the client.
   io::Task<Result<graphql::Output>> resolve(const graphql::Field& field);
+  void release() { kept_.reset(); }
+  // Returns true if results may lack something that was pushed before open().
+  bool is_late() const { return session_ && !session_->is_current(); }
 
  private:
   using Answer = io::Task<Result<graphql::Output>>;
@@ -35,8 +43,6 @@ class Queries {
   Answer referrers(const graphql::Field& field);
   Answer catalog(const graphql::Field& field);
 
-  // Opens the session on first use, so that all queries of a request share one barrier.
-  io::Task<Result<void>> open_session();
   // Stores the data that an Output refers to, in place of the previous data.
   template <class Data>
   const Data& keep(Data data);
@@ -44,6 +50,7 @@ class Queries {
   hansa::search::Search& search_;
   const auth::Access& caller_;
   std::unique_ptr<hansa::search::Session> session_;
+  std::optional<Error> failure_;  // Why there is no session.
   std::shared_ptr<const void> kept_;
 };
 

@@ -49,7 +49,7 @@ std::vector<Route> routes(Ports ports) {
                  .need = Need::identity,
                  .handler = [json = discovery_json(ports)](Call&) { return send_json(json); }});
   if (ports.search == nullptr) return all;
-  const auto endpoint = std::make_shared<const Endpoint>(*ports.search);
+  const auto endpoint = std::make_shared<Endpoint>(*ports.search);
   for (const http::Method method : {get, post}) {
     all.push_back({.method = method,
                    .pattern = std::string(search_path),
