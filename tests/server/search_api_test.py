@@ -232,7 +232,8 @@ class Load(ht.TestCase):
         app.image(['v2'], ['layer'], '2024-01-02')
         self.assertEqual(sc.data(server, small.replace('v1', 'v2')), {'Tag': 'v2'})
         pid = server.process.pid
-        priorities = {os.getpriority(os.PRIO_PROCESS, int(thread)) for thread in os.listdir(f'/proc/{pid}/task')}
+        priorities = {os.getpriority(os.PRIO_PROCESS, int(thread.name)) for thread in pathlib.Path(f'/proc/{pid}/task').iterdir()
+                      if (thread / 'comm').read_text().strip() not in ('metadata', 'sync', 'maintenance')}
         self.assertIn(min(os.getpriority(os.PRIO_PROCESS, pid) + 10, 19), priorities, 'queries run at a low priority')
 
 
