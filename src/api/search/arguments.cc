@@ -153,7 +153,9 @@ Result<hansa::search::RelatedQuery> related_query(const graphql::Field& field, h
 
 Result<ImageName> parse_image_name(std::string_view text) {
   const std::size_t end = text.find_first_of(":@");
-  if (end == std::string_view::npos || end + 1 == text.size()) return bad_argument("no reference provided");
+  if (end == std::string_view::npos || end + 1 == text.size()) {
+    return bad_argument("no reference provided; write the image as NAME:TAG");
+  }
   return ImageName{std::string(text.substr(0, end)), std::string(text.substr(end + 1))};
 }
 

@@ -129,7 +129,7 @@ Result<void> check_settings(const LdapSettings& settings) {
   ldap_memfree(encoded.bv_val);
   if (code != LDAP_SUCCESS) {
     return make_error(ErrorCode::invalid, Subject::config,
-                      "http.auth.ldap.userFilter: is not an LDAP filter such as (!(nsAccountLock=TRUE))");
+                      "http.auth.ldap.userFilter: is not an LDAP filter such as (objectClass=person)");
   }
   return set_options(raw, settings);
 }
@@ -165,6 +165,7 @@ Result<bool> Connection::bind(const std::string& dn, std::string_view password) 
     case LDAP_CONSTRAINT_VIOLATION:
     case LDAP_UNWILLING_TO_PERFORM:
     case LDAP_NO_SUCH_OBJECT: return false;
+    case LDAP_SERVER_DOWN: return protocol_error(handle_.get(), "cannot bind; check the port and TLS settings", code);
     default: return protocol_error(handle_.get(), "cannot bind", code);
   }
 }

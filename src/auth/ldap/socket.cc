@@ -68,7 +68,10 @@ Result<io::asio::Descriptor> connect_socket(const std::string& host, std::uint16
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> addresses(first, ::freeaddrinfo);
   for (const addrinfo* address = first;; address = address->ai_next) {
     auto socket = connect_address(*address, interruption);
-    if (socket || address->ai_next == nullptr || interruption.triggered()) return socket;
+    if (socket) return socket;
+    if (address->ai_next == nullptr || interruption.triggered()) {
+      return make_error(socket.error().code, host + " port " + std::to_string(port) + ": " + socket.error().message);
+    }
   }
 }
 
