@@ -8,6 +8,7 @@ from search_catalog import NOTATION, SBOM, annotations, platform_of
 HOSTILE = '<img src=x onerror="window.owned=1"><script>window.owned=1</script>'
 CHART_CONFIG = 'application/vnd.cncf.helm.config.v1+json'
 CHART_LAYER = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip'
+COSIGN = 'application/vnd.dev.cosign.simplesigning.v1+json'
 BUILT = '2026-09-14T09:30:00Z'
 
 # A build step is its command and the size of its layer in units, or 0 if it has no layer.
@@ -92,8 +93,11 @@ def push_shop(server, user, unit=1000):
     repository('charts/shop').artifact(['1.8.0'], None, (CHART_LAYER, b'chart'.ljust(unit // 20)),
                                        (CHART_CONFIG, json.dumps(chart).encode()),
                                        notes=annotations(description=chart['description']))
-    repository('shop/storefront').build(['5.12.0'], ALPINE + [('COPY build/ /srv # buildkit', 11.3)],
-                                        **described('The web shop that customers see'))
+    storefront = repository('shop/storefront')
+    signed = storefront.build(['5.12.0'], ALPINE + [('COPY build/ /srv # buildkit', 11.3)],
+                              **described('The web shop that customers see'))
+    storefront.artifact([signed['digest'].replace(':', '-') + '.sig'], None, (COSIGN, b'{"critical": {}}'),
+                        (ht.OCI_CONFIG, b'{}'), layer_notes={'dev.cosignproject.cosign/signature': 'c2lnbmF0dXJl'})
     push_orders(repository('shop/orders'))
 
 
@@ -105,6 +109,7 @@ def push_oddities(server, user):
     odd.build(['wrong-types'], ALPINE, Labels=['a'], Env={'a': 1}, Entrypoint=7, ExposedPorts='80')
     labels = annotations(description=HOSTILE, vendor='x' * 500, source='javascript:window.owned=1',
                          documentation='https://docs.example.org/odd', url='https://example.org@evil.example/')
-    odd.build(['hostile'], [(HOSTILE, 1)], Labels=labels | {HOSTILE: HOSTILE}, Env=[f'{HOSTILE}={HOSTILE}'])
+    hostile = Repository(server, 'test/hostile', user, 1000)
+    hostile.build(['v1'], [(HOSTILE, 1)], Labels=labels | {HOSTILE: HOSTILE}, Env=[f'{HOSTILE}={HOSTILE}'])
     Repository(server, 'test/many', user, 1000).build([f'build-{number:02}' for number in range(30)], ALPINE)
     Repository(server, 'test/scratch', user, 1000).build(['keep', 'old-1', 'old-2', 'single'], ALPINE)

@@ -56,7 +56,9 @@ def shop_registry(directory, unit=1000):
                           'extensions': {'sync': {'registries': [mirror]}}})
         with ht.Server(directory / 'shop', users=USERS, config=config) as server:
             ui_catalog.push_shop(server, 'alice', unit)
-            ht.run(ht.BINARY, 'gc', server.config_file)
+            # The command is refused while a periodic cycle is running.
+            ht.wait_for(lambda: ht.run(ht.BINARY, 'gc', server.config_file, check=False).returncode == 0, SECONDS,
+                        'garbage collection has run')
             ht.wait_for(lambda: json.loads(server.request('GET', '/v2/_hansa/mirrors', user='alice').body)['upstreams'][0]['last'],
                         SECONDS, 'the mirror has finished a round')
             yield server

@@ -59,6 +59,8 @@ test('the pull command fits the kind of content and can be copied', async ({ pag
   expect(await page.evaluate(() => navigator.clipboard.readText())).toMatch(
     new RegExp(`^docker pull ${host}/shop/orders@sha256:[0-9a-f]{64}$`),
   );
+  await link(page, 'All tags').click();
+  await expect(page.locator('.pull-command code')).toHaveText(`docker pull ${host}/shop/orders:latest`);
   await page.goto('image/charts/shop');
   await expect(page.locator('.pull-command code')).toHaveText(
     `helm pull oci://${host}/charts/shop --version 1.8.0 --plain-http`,
@@ -94,6 +96,9 @@ test('referrers form a tree, and each has a page with its files', async ({ page 
   ]);
   expect(download.suggestedFilename()).toBe('orders.spdx.json');
   expect(await download.failure()).toBeNull();
+  await page.goto('image/shop/storefront:5.12.0?tab=referrers');
+  await link(page, 'Cosign signature').click();
+  await expect(page.getByRole('heading', { name: 'Cosign signature' })).toBeVisible();
 });
 
 test('two tags are compared by their layers and settings', async ({ page }) => {
@@ -120,10 +125,10 @@ test('two tags are compared by their layers and settings', async ({ page }) => {
 
 test('hostile labels are text, and only plain web addresses become links', async ({ page }) => {
   for (const path of [
-    'explore?q=odd',
-    'image/test/odd',
-    'image/test/odd:hostile',
-    'image/test/odd:hostile?tab=configuration',
+    'explore?q=hostile',
+    'image/test/hostile',
+    'image/test/hostile:v1',
+    'image/test/hostile:v1?tab=configuration',
   ]) {
     await page.goto(path);
     await expect(page.getByRole('main')).toContainText('<script>window.owned=1</script>');

@@ -40,6 +40,20 @@ export async function fetchReferrers(
   return { items, more: response.headers.has('Link') };
 }
 
+/** Returns the digest of the signature that cosign stores under a tag instead of as a referrer, or null. */
+export async function fetchCosignSignature(repository: string, digest: string, signal: AbortSignal) {
+  try {
+    const response = await request(`/v2/${repository}/manifests/${digest.replace(':', '-')}.sig`, {
+      method: 'HEAD',
+      signal,
+    });
+    return response.headers.get('Docker-Content-Digest');
+  } catch (error) {
+    if (hasStatus(error, 404)) return null;
+    throw error;
+  }
+}
+
 /** Deletes a tag. A tag that is already gone counts as deleted, so that a deletion of several can be repeated. */
 export async function deleteTag(repository: string, tag: string) {
   await request(`/v2/${repository}/manifests/${tag}`, { method: 'DELETE' }).catch((error) => {

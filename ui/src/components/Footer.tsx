@@ -7,7 +7,7 @@ export function Footer() {
   return (
     <footer class="site-footer">
       <span>Hansa {useContext(ViewerContext)?.server.version}</span>
-      {!clusterOnly && <Link to="/about">Search syntax, keys and licences</Link>}
+      {!clusterOnly && <Link to="/about">Help and licences</Link>}
     </footer>
   );
 }

@@ -1,5 +1,5 @@
 // The search field of the header, which suggests results while the user types (WAI-ARIA combobox pattern).
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { search, type Kind, type SearchResults } from '../api/search';
 import { counted, sentence } from '../lib/format';
 import { useDebounced } from '../lib/hooks';
@@ -40,7 +40,7 @@ function suggestionsOf(results: SearchResults | null | undefined, typed: string)
 /** Returns a reference for the field that gets the focus when the user presses "/" outside of any other field. */
 function useSlashShortcut() {
   const field = useRef<HTMLInputElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     function focusOnSlash(event: KeyboardEvent) {
       const typing = (event.target as Element).closest(
         'input:not([type=checkbox], [type=radio]), textarea, select, dialog',

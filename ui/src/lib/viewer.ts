@@ -1,10 +1,10 @@
 // Who uses the page, and how the registry lets people log in.
 import { createContext } from 'preact';
-import { useContext, useEffect } from 'preact/hooks';
+import { useContext, useEffect, useRef } from 'preact/hooks';
 import { fetchCaller, fetchServerInfo, type Caller, type ServerInfo } from '../api/login';
 import { refusals } from '../api/http';
 import { clusterOnly } from '../settings';
-import { useQuery } from './query';
+import { refreshQueries, useQuery } from './query';
 
 export interface Viewer {
   /** Null if the registry requires a login and there is none. */
@@ -23,12 +23,24 @@ async function fetchViewer(signal: AbortSignal): Promise<Viewer> {
   return { caller, server };
 }
 
-/** Loads the viewer, and again after each 401, which means that the session may have ended. */
+/** Loads the viewer, and again whenever the session may have changed: after a 401, and when the user returns to the tab. */
 export function useViewerQuery() {
   const query = useQuery(['viewer'], fetchViewer);
+  const last = useRef<Viewer>();
   const refused = refusals.use();
   useEffect(() => {
     if (refused > 0) query.reload();
   }, [refused]);
-  return query;
+  useEffect(() => {
+    addEventListener('focus', query.reload);
+    return () => removeEventListener('focus', query.reload);
+  }, []);
+  useEffect(() => {
+    if (!query.data) return;
+    // Another user may read other repositories.
+    if (last.current && last.current.caller?.user !== query.data.caller?.user) refreshQueries();
+    last.current = query.data;
+  }, [query.data]);
+  // A failed reload must not take the page away.
+  return { ...query, data: query.data ?? last.current };
 }

@@ -42,7 +42,7 @@ function Details({ status }: { status: CollectionStatus }) {
         </Card>
         <Card title="Scrubs">
           <dl class="facts card-body">
-            <Fact name="Verified">{sizeText(scrub.verifiedBytes)}</Fact>
+            <Fact name="Verified">{scrub.verifiedBytes ? sizeText(scrub.verifiedBytes) : 'nothing yet'}</Fact>
             <Fact name="Corrupt blobs found">
               <span class={scrub.corruptBlobs ? 'bad' : ''}>{numberText(scrub.corruptBlobs)}</span>
             </Fact>

@@ -32,7 +32,7 @@ function Settings({ from, to, settings }: { from: string; to: string; settings: 
   if (settings.length === 0) return <p class="card-body quiet">The settings, labels and annotations are the same.</p>;
   const unset = <span class="quiet">not set</span>;
   return (
-    <Table label="Table of changed settings">
+    <Table id="changed-settings" label="Table of changed settings">
       <thead>
         <tr>
           <th scope="col">Setting</th>

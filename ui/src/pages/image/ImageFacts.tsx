@@ -66,7 +66,7 @@ export function ImageFacts({ target, variant }: { target: Target; variant: Varia
             detail={
               dateOf(summary.LastPullTimestamp) && (
                 <>
-                  last <Time time={summary.LastPullTimestamp} />
+                  latest: <Time time={summary.LastPullTimestamp} />
                 </>
               )
             }

@@ -76,8 +76,13 @@ export function Layers({ reference, variant }: ImageProps) {
   );
   const base = closestBase(bases.data?.items ?? [], layers);
   const steps = buildSteps(parseImageConfig(variant.config), layers).filter((step) => allSteps || step.layer);
-  const sizeBefore = (index: number) => sum(layers.slice(0, index).map(({ size }) => size));
-  const total = sizeBefore(layers.length);
+  const starts = new Map<Descriptor | undefined, number>();
+  let total = 0;
+  for (const layer of layers) {
+    starts.set(layer, total);
+    total += layer.size;
+  }
+  const inheritedSize = sum(layers.slice(0, base?.count ?? 0).map(({ size }) => size));
   const lastInherited = base ? steps.findIndex(({ layer }) => layer === layers[base.count - 1]) : -1;
   const toggle = (
     <label class="choice">
@@ -96,21 +101,16 @@ export function Layers({ reference, variant }: ImageProps) {
               {base.image.RepoName}:{base.image.Tag}
             </Link>
           </span>
-          <span>{sizeText(sizeBefore(base.count))}</span>
+          <span>{sizeText(inheritedSize)}</span>
         </p>
       )}
       {steps.map((step, index) => (
         <Fragment key={index}>
-          <StepRow
-            step={step}
-            start={step.layer ? sizeBefore(layers.indexOf(step.layer)) : 0}
-            total={total}
-            inherited={index <= lastInherited}
-          />
+          <StepRow step={step} start={starts.get(step.layer) ?? 0} total={total} inherited={index <= lastInherited} />
           {base && index === lastInherited && (
             <p class="step-group">
               <span>Added by this image</span>
-              <span>{sizeText(total - sizeBefore(base.count))}</span>
+              <span>{sizeText(total - inheritedSize)}</span>
             </p>
           )}
         </Fragment>

@@ -1,5 +1,5 @@
 // The signatures, SBOMs and other artifacts that are attached to an image, and those attached to them.
-import { fetchReferrers } from '../../api/content';
+import { fetchCosignSignature, fetchReferrers } from '../../api/content';
 import { Card, Time } from '../../components/display';
 import { Icon } from '../../components/Icon';
 import { Link } from '../../components/Link';
@@ -13,6 +13,8 @@ import type { ImageProps } from './ImageTabs';
 // Each referrer costs a request. The page of a referrer shows what these limits omit.
 const maxDepth = 3;
 const maxExpandedReferrers = 30;
+
+const cosignType = 'application/vnd.dev.cosign.simplesigning.v1+json';
 
 interface Referrer {
   digest: string;
@@ -66,20 +68,23 @@ function Branch({ repository, referrers }: { repository: string; referrers: Refe
   );
 }
 
-function Subject({
-  repository,
-  label,
-  digest,
-  siblings,
-}: {
+interface SubjectProps {
   repository: string;
   label: string;
   digest: string;
-  siblings: Descriptor[];
-}) {
-  const tree = useQuery(['referrers', repository, digest], async (signal) => {
+  /** The other children of the subject's index. */
+  siblings?: Descriptor[];
+  signedByCosign?: boolean;
+}
+
+function Subject({ repository, label, digest, siblings = [], signedByCosign }: SubjectProps) {
+  const tree = useQuery(['referrers', repository, digest, signedByCosign], async (signal) => {
     const walk = { repository, signal, expanded: 0, complete: true };
-    return { referrers: await fetchTree(walk, digest), complete: walk.complete };
+    const referrers = await fetchTree(walk, digest);
+    const signature = signedByCosign && (await fetchCosignSignature(repository, digest, signal));
+    if (signature && !referrers.some((referrer) => referrer.digest === signature))
+      referrers.push({ digest: signature, type: cosignType, children: [] });
+    return { referrers, complete: walk.complete };
   });
   // BuildKit lists its attestations in the index instead of giving them a subject.
   const attestations = siblings
@@ -110,7 +115,12 @@ export function ReferrerTree({ reference: { repository, tag }, target, variant }
   const child = children.find((other) => other.digest === variant.manifest.digest);
   return (
     <Card title="Signatures, SBOMs and other referrers">
-      <Subject repository={repository} label={tag ?? 'This manifest'} digest={digest} siblings={[]} />
+      <Subject
+        repository={repository}
+        label={tag ?? 'This manifest'}
+        digest={digest}
+        signedByCosign={target.summary?.SignatureInfo?.some(({ Tool }) => Tool === 'cosign')}
+      />
       {child && (
         <Subject
           repository={repository}

@@ -1,4 +1,4 @@
-import { fetchRepository, type Repository } from '../../api/search';
+import { fetchRepository, fetchTags, type ImageSummary, type Repository } from '../../api/search';
 import { Card, Fact, KindEmblem, Platforms, RepositoryName, Time } from '../../components/display';
 import { Redirect, TextOrLink } from '../../components/Link';
 import { PullCommand } from '../../components/PullCommand';
@@ -50,7 +50,7 @@ function About({ repository }: { repository: Repository }) {
   );
 }
 
-function RepositoryView({ repository }: { repository: Repository }) {
+function RepositoryView({ repository, lastPushed }: { repository: Repository; lastPushed?: ImageSummary }) {
   const newest = repository.NewestImage;
   useTitle(repository.Name);
   return (
@@ -65,7 +65,9 @@ function RepositoryView({ repository }: { repository: Repository }) {
         </div>
         <Marks repository={repository} />
       </div>
-      {newest?.Tag && <PullCommand kind={newest.Kind} reference={{ repository: repository.Name, tag: newest.Tag }} />}
+      {lastPushed && (
+        <PullCommand kind={lastPushed.Kind} reference={{ repository: repository.Name, tag: lastPushed.Tag }} />
+      )}
       <div class="with-sidebar narrow">
         <TagList repository={repository.Name} mayDelete={repository.Permissions.Delete} />
         <About repository={repository} />
@@ -81,10 +83,15 @@ function Missing({ name }: { name: string }) {
 }
 
 export function RepositoryPage({ name }: { name: string }) {
-  const query = useQuery(['repository', name], (signal) => fetchRepository(name, signal));
+  // The "newest" image of a repository is the one built last, which says nothing about reproducible builds.
+  const query = useQuery(['repository', name], (signal) =>
+    Promise.all([fetchRepository(name, signal), fetchTags(name, '', { limit: 1, sortBy: 'PUSH_TIME' }, signal)]),
+  );
   return (
     <Async query={query}>
-      {(repository) => (repository ? <RepositoryView repository={repository} /> : <Missing name={name} />)}
+      {([repository, tags]) =>
+        repository ? <RepositoryView repository={repository} lastPushed={tags.items[0]} /> : <Missing name={name} />
+      }
     </Async>
   );
 }
