@@ -33,6 +33,10 @@ class Redirects(bt.TestCase):
         self.assertNotIn(store_servers.SECRET_KEY, node.expect(307, 'GET', f'/v2/app/blobs/{large}').headers['Location'])
         node.expect(200, 'HEAD', f'/v2/app/blobs/{large}')
         node.blob('app', small)
+        # The web UI may not follow a redirect to another host, and it reads manifests as blobs.
+        manifest = server.push_image('app', 'for-the-ui')
+        for digest in (large, manifest):
+            node.expect(200, 'GET', f'/v2/app/blobs/{digest}', None, {'X-ZOT-API-CLIENT': 'zot-ui'})
 
 
 @pytest.mark.slow
