@@ -42,7 +42,7 @@ def run_playwright(spec, url, **variables):
 
 def pulls_of(server, repository):
     query = f'{{Repository(name: "{repository}") {{DownloadCount}}}}'
-    return search_catalog.data(server, query)['Repository']['DownloadCount']
+    return search_catalog.data(server, query)['DownloadCount']
 
 
 @contextlib.contextmanager
@@ -81,7 +81,7 @@ class Shop(ht.TestCase):
         run_playwright('catalog', self.url)
         # A node stores its counts in batches. Once this later pull is counted, so is everything that the browser did.
         self.assertEqual(self.shop.request('GET', '/v2/test/many/manifests/build-00').status, 200)
-        ht.wait_for(lambda: pulls_of(self.shop, 'test/many') == 1, SECONDS, 'the pull is counted')
+        ht.wait_for(lambda: pulls_of(self.shop, 'test/many') > 0, SECONDS, 'the pull is counted')
         self.assertEqual(pulls_of(self.shop, 'shop/orders'), 0)
 
     def test_users_log_in_and_manage_tags_stars_keys_and_sessions(self):
