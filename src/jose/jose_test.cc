@@ -238,6 +238,19 @@ TEST_F(IssuerTest, IsUnavailableUntilTheFirstFetchSucceeds) {
   EXPECT_THAT(login(rsa_signer()), HasSubstr("does not list"));
 }
 
+TEST_F(IssuerTest, ACancelledRefreshIsLeftToTheNextCaller) {
+  const auto second_is_cancelled = [](int number) -> io::Task<Result<int>> {
+    if (number == 2) co_return make_error(ErrorCode::cancelled, "the caller's deadline passed");
+    co_return number;
+  };
+  int fetches = 0;
+  RefreshingCache<int> cache(ports.clock, log, "server", 1h, [&] { return second_is_cancelled(++fetches); });
+  EXPECT_EQ(*must(ports.run(cache.get())), 1);
+  ports.clock.advance(1h);
+  EXPECT_THAT(outcome(ports.run(cache.get())), StartsWith("cancelled"));
+  EXPECT_EQ(*must(ports.run(cache.get())), 3);
+}
+
 io::Task<void> count_success(Issuer& issuer, int& successes) {
   const auto provider = co_await issuer.provider();
   successes += provider ? 1 : 0;

@@ -78,6 +78,7 @@ class RefreshingCache {
   struct Plan {
     std::uint64_t fetches = 0;  // The number that had finished when the caller arrived.
     io::Duration timeout{};
+    bool is_refresh = false;
   };
 
   io::Duration now() const { return clock_.boot().since_boot; }
@@ -85,7 +86,10 @@ class RefreshingCache {
   io::Task<Result<Value>> obtain(bool demanded) {
     if (const std::optional<Plan> plan = make_plan(demanded)) {
       const Result<void> outcome = co_await fetch_once(*plan);
-      if (!outcome && outcome.error().code == ErrorCode::cancelled) co_return outcome.error();
+      if (!outcome && outcome.error().code == ErrorCode::cancelled) {
+        abandon(*plan);
+        co_return outcome.error();
+      }
     }
     co_return current();
   }
@@ -100,7 +104,13 @@ class RefreshingCache {
     if (now() < refresh_at_) return std::nullopt;
     refresh_at_ = now() + refresh_interval_;
     // A server that needs longer than refresh_timeout must still be able to withdraw a key.
-    return Plan{fetches_, error_.empty() ? refresh_timeout : fetch_timeout};
+    return Plan{fetches_, error_.empty() ? refresh_timeout : fetch_timeout, true};
+  }
+
+  // Leaves a refresh to the next caller. A withdrawn key would otherwise stay valid for another interval.
+  void abandon(const Plan& plan) {
+    const MutexLock lock(mutex_);
+    if (plan.is_refresh && fetches_ == plan.fetches) refresh_at_ = now();
   }
 
   io::Task<Result<void>> fetch_once(Plan plan) {

@@ -120,8 +120,8 @@ Result<void> check_claims(const Claims& claims, const Expectations& expected, io
       std::ranges::find_first_of(claims.audiences, expected.audiences) == claims.audiences.end()) {
     return refusal("is meant for another audience");
   }
-  if (!claims.expires && expected.require_expiry) return refusal("has no expiry");
-  if (claims.expires && now >= *claims.expires) return refusal("has expired");
+  if (!claims.expires) return refusal("has no expiry");
+  if (now >= *claims.expires) return refusal("has expired");
   if (std::max(claims.not_before.value_or(now), claims.issued.value_or(now)) > now + max_clock_skew) {
     return refusal("is not valid yet; compare the clocks of this node and the issuer");
   }

@@ -58,10 +58,9 @@ Result<void> verify_signature(const Token& token, const KeySet& keys);
 struct Expectations {
   std::vector<std::string> issuers = {};    // "iss" must be one of these. An empty list accepts any issuer.
   std::vector<std::string> audiences = {};  // "aud" must contain one of these. An empty list accepts any audience.
-  bool require_expiry = true;
 };
 
-// Checks the issuer, the audience, "exp", "nbf" and "iat".
+// Checks the issuer, the audience, "exp", "nbf" and "iat". A token must have an expiry.
 Result<void> check_claims(const Claims& claims, const Expectations& expected, io::WallTime now);
 
 // Converts a NumericDate, which is seconds since 1970. Values beyond the range of io::WallTime are clamped.
