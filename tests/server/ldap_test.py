@@ -11,7 +11,7 @@ import hansa_testing as ht
 import slapd
 
 ALICE = 'alice:alice-password'
-USERS = {'alice': 'alice-password', 'bob': 'bob-password', 'odd(*)': 'odd-password', 'Jürgen': 'jürgen-password'}
+USERS = {'alice': 'alice-password', 'bob': 'bob-password', 'Jürgen': 'jürgen-password'}
 MORE_ENTRIES = (slapd.unit('remote', slapd.PEOPLE) + slapd.person('nested', 'x', f'ou=remote,{slapd.PEOPLE}') +
                 slapd.person('locked', 'x', extra='employeeType: locked') +
                 ''.join(slapd.person(uid, 'x', cn=f'{uid}{n}') for uid, count in [('twin', 2), ('triplet', 3)]
@@ -58,8 +58,11 @@ class Logins(ht.TestCase):
                 self.assertEqual((response.status, response.body), (401, expected))
 
     def test_filter_characters_in_a_name_are_literal(self):
-        self.ldap.modify(slapd.person('odd(1)', 'x'))  # An asterisk that is not escaped would find both entries.
-        self.assertEqual(status(self.registry, 'odd(*):odd-password'), 200)
+        """The refusals alone prove little, because Hansa also compares the name with that of the entry."""
+        # Without escaping, the asterisk would find two entries, the backslash none, and a parenthesis would be an error.
+        names = ['star*', 'star', 'back\\41', 'open(', 'close)']
+        self.ldap.modify(''.join(slapd.person(name, 'x', cn=f'special{n}') for n, name in enumerate(names)))
+        self.assertEqual({name: status(self.registry, f'{name}:x') for name in names}, dict.fromkeys(names, 200))
         for name in ['*', 'ali*', 'alice)(uid=*', 'alice)', '\\61lice', 'alice\0']:
             self.assertEqual(status(self.registry, f'{name}:alice-password'), 401, name)
 
