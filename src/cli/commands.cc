@@ -27,6 +27,7 @@
 #include "io/asio/event_loops.h"
 #include "io/asio/posix_disk.h"
 #include "server/application.h"
+#include "server/bearer_login.h"
 #include "server/data_directory.h"
 #include "server/ldap_login.h"
 #include "server/logins.h"
@@ -137,6 +138,9 @@ int verify(const std::string& file) {
   }
   if (const auto read = server::read_openid_registrations(loaded->http.auth.openid); !read) {
     warnings.push_back(read.error().message);
+  }
+  if (const auto usable = server::check_bearer_files(loaded->http.auth.bearer); !usable) {
+    warnings.push_back(usable.error().message);
   }
   for (const auto& warning : warnings) {
     std::fprintf(stderr, "hansa: %s: warning: %s\n", file.c_str(), warning.c_str());

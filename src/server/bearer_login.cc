@@ -16,7 +16,29 @@ Error bearer_setting_error(const std::string& key, const Error& cause) {
   return make_error(ErrorCode::invalid, Subject::config, "http.auth.bearer." + key + ": " + cause.message);
 }
 
+Result<void> check_workload_authority(io::Disk& disk, const bearer::WorkloadSettings& workload) {
+  if (workload.ca_file.empty()) return {};
+  const auto text = cloud::read_credential_file_now(disk, workload.ca_file);
+  if (!text) return bearer_setting_error("oidc.certificateAuthorityFile", text.error());
+  return {};
+}
+
+Result<std::shared_ptr<bearer::ServerKeys>> keys_in_file(io::Disk& disk, const std::string& path) {
+  const auto text = cloud::read_credential_file_now(disk, path);
+  if (!text) return bearer_setting_error("cert", text.error());
+  auto keys = bearer::fixed_keys(*text);
+  if (!keys) return bearer_setting_error("cert", keys.error());
+  return keys;
+}
+
 }  // namespace
+
+Result<void> check_bearer_files(const bearer::Settings& settings) {
+  const auto disk = io::asio::posix_disk();
+  for (const auto& workload : settings.workloads) HANSA_CHECK(check_workload_authority(*disk, workload));
+  if (!settings.key_file.empty()) HANSA_CHECK(keys_in_file(*disk, settings.key_file));
+  return {};
+}
 
 Result<void> BearerLogin::configure(const config::Config& config, auth::AuthSettings& settings) {
   const bearer::Settings& wanted = config.http.auth.bearer;
@@ -28,28 +50,27 @@ Result<void> BearerLogin::configure(const config::Config& config, auth::AuthSett
   if (!wanted.realm.empty() && (wanted.accepts_tokens() || config.http.auth.api_keys)) {
     settings.token_service = auth::TokenService{.realm = wanted.realm, .service = wanted.service};
   }
-  auto endpoint = make_endpoint(config.http.auth, settings);
-  const MutexLock lock(mutex_);
-  endpoint_ = std::move(endpoint);
+  next_endpoint_ = make_endpoint(config.http.auth, settings);
   return {};
+}
+
+void BearerLogin::commit() {
+  const MutexLock lock(mutex_);
+  endpoint_ = std::move(next_endpoint_);
 }
 
 // The order is zot's: workloads first, and then the token server.
 Result<std::vector<std::shared_ptr<bearer::TokenIssuer>>> BearerLogin::make_issuers(const bearer::Settings& wanted) {
   std::vector<std::shared_ptr<bearer::TokenIssuer>> issuers;
   for (const bearer::WorkloadSettings& workload : wanted.workloads) {
-    if (!workload.ca_file.empty()) {
-      const auto text = cloud::read_credential_file_now(*disk_, workload.ca_file);
-      if (!text) return bearer_setting_error("oidc.certificateAuthorityFile", text.error());
-    }
+    HANSA_CHECK(check_workload_authority(*disk_, workload));
     HANSA_TRY(bearer::ClaimMapper mapper, bearer::ClaimMapper::compile(workload.mapping));
     issuers.push_back(std::make_shared<bearer::WorkloadIssuer>(provider_for(bearer::issuer_options(workload)),
                                                                workload.audiences, std::move(mapper)));
   }
   if (wanted.has_token_server()) {
-    auto keys = wanted.secret ? keys_in_secret(*wanted.secret) : keys_in_file(wanted.key_file);
-    if (!keys) return bearer_setting_error(wanted.secret ? "awsSecretsManager" : "cert", keys.error());
-    issuers.push_back(std::make_shared<bearer::TokenServerIssuer>(ports_.clock, wanted, std::move(*keys)));
+    HANSA_TRY(auto keys, wanted.secret ? keys_in_secret(*wanted.secret) : keys_in_file(*disk_, wanted.key_file));
+    issuers.push_back(std::make_shared<bearer::TokenServerIssuer>(ports_.clock, wanted, std::move(keys)));
   }
   return issuers;
 }
@@ -64,17 +85,13 @@ std::shared_ptr<jose::Issuer> BearerLogin::provider_for(const jose::IssuerOption
   return provider;
 }
 
-Result<std::shared_ptr<bearer::ServerKeys>> BearerLogin::keys_in_file(const std::string& path) {
-  HANSA_TRY(const std::string text, cloud::read_credential_file_now(*disk_, path));
-  return bearer::fixed_keys(text);
-}
-
 Result<std::shared_ptr<bearer::ServerKeys>> BearerLogin::keys_in_secret(const bearer::SecretSettings& secret) {
   if (auto known = secret_keys_.lock(); known != nullptr && secret == secret_) return known;
   const auto ports = system_driver_ports(http_client(), *disk_, ports_.clock, ports_.random, ports_.log);
-  HANSA_TRY(auto keys, bearer::secret_keys(ports, secret));
+  auto keys = bearer::secret_keys(ports, secret);
+  if (!keys) return bearer_setting_error("awsSecretsManager", keys.error());
   secret_ = secret;
-  secret_keys_ = keys;
+  secret_keys_ = *keys;
   return keys;
 }
 

@@ -19,19 +19,22 @@
 
 namespace hansa::server {
 
+// Fails if a file that the settings name would prevent a start. Blocks, but contacts no server.
+Result<void> check_bearer_files(const bearer::Settings& settings);
+
 // It must be configured after the features that add password verifiers.
 class BearerLogin final : public LoginFeature {
  public:
   explicit BearerLogin(const LoginPorts& ports) : ports_(ports) {}
 
   Result<void> configure(const config::Config& config, auth::AuthSettings& settings) override;
+  void commit() override;
   std::vector<api::Route> routes() override;
   void add_numbers(metrics::NodeNumbers& numbers) const override;
 
  private:
   Result<std::vector<std::shared_ptr<bearer::TokenIssuer>>> make_issuers(const bearer::Settings& wanted);
   std::shared_ptr<jose::Issuer> provider_for(const jose::IssuerOptions& options);
-  Result<std::shared_ptr<bearer::ServerKeys>> keys_in_file(const std::string& path);
   Result<std::shared_ptr<bearer::ServerKeys>> keys_in_secret(const bearer::SecretSettings& secret);
   std::shared_ptr<const api::TokenEndpoint> make_endpoint(const config::Auth& config,
                                                           const auth::AuthSettings& settings);
@@ -44,6 +47,7 @@ class BearerLogin final : public LoginFeature {
   std::vector<std::weak_ptr<jose::Issuer>> providers_;  // Owned by the methods that are in force, like secret_keys_.
   bearer::SecretSettings secret_;
   std::weak_ptr<bearer::ServerKeys> secret_keys_;
+  std::shared_ptr<const api::TokenEndpoint> next_endpoint_;  // From configure() to commit().
   Mutex mutex_;
   std::shared_ptr<const api::TokenEndpoint> endpoint_ HANSA_GUARDED_BY(mutex_);
 };

@@ -35,6 +35,8 @@ class LoginFeature {
   // Adds this feature's methods to `settings`, at the start and on every reload. An error ends the start, or makes the
   // reload keep all previous settings. Running requests may still use the methods of an earlier call.
   virtual Result<void> configure(const config::Config& config, auth::AuthSettings& settings) = 0;
+  // Called after configure() has succeeded for all features. Only now may this feature's routes change their behaviour.
+  virtual void commit() {}
   // Called once, after the first configure().
   virtual std::vector<api::Route> routes() { return {}; }
   // Called on any event loop.

@@ -85,6 +85,7 @@ Result<void> Logins::configure(const config::Config& config) {
     return make_error(ErrorCode::internal, "authentication is configured, but no method was built");
   }
   chain_.replace(std::move(settings));
+  for (const auto& feature : features_) feature->commit();
   return {};
 }
 

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "api/openid/routes.h"
+#include "cloud/exchange.h"
 #include "config/secret_file.h"
 #include "http/curl/client.h"
+#include "io/asio/posix_disk.h"
 
 namespace hansa::server {
 namespace {
@@ -52,6 +54,10 @@ Result<std::vector<openid::Registration>> read_openid_registrations(const openid
       auto read = read_client_credentials(registration.settings);
       if (!read) return std::move(read).error().with_context(section + ".credentialsFile");
     }
+    if (!provider.ca_file.empty()) {
+      auto text = cloud::read_credential_file_now(*io::asio::posix_disk(), provider.ca_file);
+      if (!text) return std::move(text).error().with_context(section + ".certificateAuthorityFile");
+    }
     if (!provider.key_file.empty()) {
       auto key = read_client_key(provider.key_file);
       if (!key) return std::move(key).error().with_context(section + ".keypath");
@@ -71,15 +77,18 @@ Result<void> OpenidLogin::configure(const config::Config& config, auth::AuthSett
     accounts_.set_end_session_url(
         [this](std::string provider) { return provider_logout_url(party(), std::move(provider)); });
   }
-  auto fresh = std::make_shared<openid::RelyingParty>(
+  next_party_ = std::make_shared<openid::RelyingParty>(
       openid::Ports{.http = *http_, .clock = ports_.clock, .random = ports_.random, .log = ports_.log},
       settings.signing_keys, ports_.users,
       openid::PartyOptions{.base_url = login_base_url(config.http),
                            .providers = std::move(registrations),
                            .callback_origins = wanted.callback_origins});
-  const MutexLock lock(mutex_);
-  party_ = std::move(fresh);
   return {};
+}
+
+void OpenidLogin::commit() {
+  const MutexLock lock(mutex_);
+  party_ = std::move(next_party_);
 }
 
 std::vector<api::Route> OpenidLogin::routes() {

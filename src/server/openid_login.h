@@ -21,6 +21,7 @@ class OpenidLogin final : public LoginFeature {
   OpenidLogin(const LoginPorts& ports, AccountService& accounts) : ports_(ports), accounts_(accounts) {}
 
   Result<void> configure(const config::Config& config, auth::AuthSettings& settings) override;
+  void commit() override;
   std::vector<api::Route> routes() override;
 
  private:
@@ -29,7 +30,8 @@ class OpenidLogin final : public LoginFeature {
   const LoginPorts& ports_;
   AccountService& accounts_;
   bool has_login_page_ = false;
-  std::unique_ptr<io::HttpClient> http_;  // Null if no provider was ever configured.
+  std::unique_ptr<io::HttpClient> http_;              // Null if no provider was ever configured.
+  std::shared_ptr<openid::RelyingParty> next_party_;  // From configure() to commit().
   mutable Mutex mutex_;
   std::shared_ptr<openid::RelyingParty> party_ HANSA_GUARDED_BY(mutex_);
 };

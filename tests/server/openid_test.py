@@ -33,6 +33,7 @@ PEOPLE = op.PEOPLE | {name: op.person(name, forged=change) for name, change in F
     'unverified': op.person('unverified', email_verified=False),
     'nameless': {},
     'admin': op.person('admin'),
+    'audited': op.person('audited'),
     'carol': op.person('carol', roles=['ops']),
 }
 POLICY = {'repositories': {'team/**': {'policies': [{'groups': ['developers', 'sso/ops', 'acme/infra'],
@@ -148,7 +149,7 @@ class LoginTest(ht.TestCase):
         return self.visitor.request('GET', f'{self.url}/v2/team/app/tags/list', None, op.UI | headers).status
 
     def audited(self):
-        return [json.loads(line) for line in self.audit.read_text().splitlines() if 'openid:' in line]
+        return [json.loads(line) for line in self.audit.read_text().split('\n')[:-1] if 'openid:' in line]
 
     def assert_logs_in(self, callback, user, may_read):
         response = self.visitor.request('GET', callback)
@@ -283,15 +284,15 @@ class LoginTest(ht.TestCase):
         self.assertLess(seconds, 14)  # The limit is 4 s. Without it, the HTTP client would wait for 15 s.
 
     def test_logins_are_audited_and_no_log_has_a_secret(self):
-        first = len(self.audited())
         self.assert_refused(self.callback('admin', 'google'), 'name_taken')
-        callback = self.callback('bob')
+        callback = self.callback('audited')
         secrets = [query_of(callback)['code'], self.visitor.cookies(self.url)['statecookie'].value, op.SECRET]
         self.visitor.request('GET', callback)
-        ht.wait_for(lambda: len(self.audited()) >= first + 2, 30, 'both logins are audited')
+        # Events of earlier tests may still be on their way, so this waits for a name that no other test uses.
+        ht.wait_for(lambda: 'audited@example.org' in str(self.audited()), 30, 'both logins are audited')
         refused, accepted = self.audited()[-2:]
         self.assertLessEqual({'login_failed', 'admin', 'openid:google name_taken'}, set(refused.values()))
-        self.assertLessEqual({'session_started', 'bob@example.org', 'openid:oidc'}, set(accepted.values()))
+        self.assertLessEqual({'session_started', 'audited@example.org', 'openid:oidc'}, set(accepted.values()))
         marker = f'/{uuid.uuid4().hex}'
         self.registry.request('GET', marker)
         ht.wait_for(lambda: marker in self.registry.log(), 30, 'the log is complete')
@@ -346,6 +347,16 @@ class LoginTest(ht.TestCase):
         ht.wait_for(lambda: ping() == 401, 60, 'the sessions of the removed provider end')
         self.assertEqual(self.visitor.log_in(self.second_url, 'bob', 'google').status, 201)
 
+    def test_a_failed_reload_changes_no_provider(self):
+        registry = self.second_registry(self.second_url)
+        auth = registry.config['http']['auth']
+        auth['openid']['providers']['oidc']['claimMapping'] = {'usernamePrefix': 'sso/'}
+        auth['bearer'] = {'realm': 'https://a/token', 'service': 's', 'cert': str(self.directory / 'missing')}
+        registry.config_file.write_text(json.dumps(registry.config))
+        ht.wait_for(lambda: 'keeping the previous users' in registry.log(), 60, 'the reload fails')
+        self.assertEqual(self.visitor.log_in(self.second_url, 'bob').status, 201)
+        self.assertEqual(urllib.parse.unquote(self.visitor.cookies(self.second_url)['user'].value), 'bob@example.org')
+
 
 class ConfigurationTest(ht.TestCase):
     def verify(self, openid, **http):
@@ -368,7 +379,8 @@ class ConfigurationTest(ht.TestCase):
     def test_risky_settings_cause_warnings(self):
         status, output = self.verify({'providers': {
             'oidc': {'clientid': 'a', 'issuer': 'https://sso.example', 'claimMapping': {'username': 'name'}},
-            'github': {'clientid': 'a'}}}, address='0.0.0.0')
+            'github': {'clientid': 'a', 'certificateAuthorityFile': str(self.directory / 'missing')}}}, address='0.0.0.0')
         self.assertEqual(status, 0, output)
-        for key in ('http.accessControl', 'http.externalUrl', 'oidc.claimMapping.usernamePrefix'):
+        for key in ('http.accessControl', 'http.externalUrl', 'oidc.claimMapping.usernamePrefix',
+                    'github.certificateAuthorityFile'):
             self.assertIn(key, output)

@@ -375,5 +375,13 @@ class Configuration(ht.TestCase):
                 self.assertEqual(done.returncode, 1)
                 self.assertRegex(done.stderr, message)
 
+    def test_verify_warns_about_files_that_would_prevent_the_start(self):
+        file = self.directory / 'config.json'
+        workload = {'issuer': 'https://i', 'audiences': ['a'], 'certificateAuthorityFile': f'{file}.missing'}
+        for settings, message in [({'cert': str(file)}, 'cert: '), ({'oidc': [workload]}, 'oidc.certificateAuthorityFile: ')]:
+            auth = {'bearer': {'realm': 'https://a/token', 'service': 's'} | settings}
+            file.write_text(json.dumps({'storage': {'rootDirectory': 'data'}, 'http': {'auth': auth}}))
+            self.assertIn(f'warning: http.auth.bearer.{message}', ht.run(ht.BINARY, 'verify', file).stderr)
+
     def test_the_endpoint_is_absent_without_the_section(self):
         self.assertEqual(self.server().request('GET', '/zot/auth/token').status, 404)
