@@ -229,6 +229,14 @@ TEST_F(Queries, PullsCountOnceBeforeAndAfterTheyAreMerged) {
   EXPECT_EQ(page.items[1].downloads, 0U) << "indexing is not a pull";
 }
 
+TEST_F(Queries, APullCountsOnceForARepositoryWhateverTheNumberOfTags) {
+  put_body("a", "latest", push("a", "v1"));
+  pull("a", "v1");
+  run_for(std::chrono::seconds(11));
+  EXPECT_EQ(image("a", "latest")->downloads, 1U);
+  EXPECT_EQ(repositories().items.at(0).downloads, 1U);
+}
+
 TEST_F(Queries, NothingRevealsAnUnreadableRepository) {
   push("open", "v1", config("amd64"), {"base"});
   const std::string secret = push("secret", "v1", config("s390x"), {"base", "top"});

@@ -77,7 +77,10 @@ class Summarizer {
 
   void add_tag(const TagRow& tag, const ManifestRow& root) {
     auto known = described_.find(root.id);
-    if (known == described_.end()) known = described_.emplace(root.id, describe(root)).first;
+    if (known == described_.end()) {
+      known = described_.emplace(root.id, describe(root)).first;
+      entry_.downloads += known->second.tag.downloads;  // A pull counts once, however many tags the manifest has.
+    }
     if (newest_ == nullptr || is_newer(known->second.built, tag, newest_built_, *newest_)) {
       newest_ = &tag;
       newest_built_ = known->second.built;
@@ -87,7 +90,6 @@ class Summarizer {
     added.name = tag.name;
     added.tagged = tag.tagged;
     entry_.tagged = std::max(entry_.tagged, tag.tagged);
-    entry_.downloads += added.downloads;  // As in zot, a manifest counts once for each of its tags.
   }
 
   Described describe(const ManifestRow& root) {
