@@ -1,6 +1,7 @@
 #include "cel/checker.h"
 
 #include <algorithm>
+#include <cctype>
 #include <optional>
 
 #include "cel/function.h"
@@ -36,15 +37,28 @@ std::optional<Value> predefined_value(std::string_view name) {
   return std::nullopt;
 }
 
-std::vector<const Function*> functions_named(std::string_view name) {
+std::vector<const Function*> functions_whose_name(const auto& matches) {
   std::vector<const Function*> found;
   for (const auto table :
        {operator_functions(), conversion_functions(), collection_functions(), string_functions(), time_functions()}) {
     for (const Function& function : table) {
-      if (function.name == name) found.push_back(&function);
+      if (matches(function.name)) found.push_back(&function);
     }
   }
   return found;
+}
+
+std::vector<const Function*> functions_named(std::string_view name) {
+  return functions_whose_name([name](std::string_view known) { return known == name; });
+}
+
+// Suggests a function whose name differs only in case.
+std::string unsupported_function(const std::string& name) {
+  const auto lower = [](unsigned char c) { return std::tolower(c); };
+  const auto similar =
+      functions_whose_name([&](std::string_view known) { return std::ranges::equal(known, name, {}, lower, lower); });
+  const std::string text = "the function " + name + "() is not supported";
+  return similar.empty() ? text : text + "; use " + std::string(similar.front()->name) + "()";
 }
 
 bool may_accept(const Function& function, const std::vector<Node>& arguments) {
@@ -189,7 +203,7 @@ class Checker {
 
   Result<void> visit_call(Node& node, const std::string& name) {
     node.overloads = functions_named(name);
-    if (node.overloads.empty()) return problem(node, "the function " + name + "() is not supported");
+    if (node.overloads.empty()) return problem(node, unsupported_function(name));
     HANSA_CHECK(visit_children(node));
     std::erase_if(node.overloads, [&node](const Function* function) { return !may_accept(*function, node.children); });
     if (node.overloads.empty()) return problem(node, "\"" + node.text + "\" does not accept these arguments");

@@ -56,7 +56,9 @@ TEST(Expression, GivesTheOutcomesOfTheTable) {
 
 TEST(Expression, RefusalsNameThePosition) {
   EXPECT_EQ(refusal(""), "line 1, column 1: expected a value or a name");
-  EXPECT_EQ(refusal("req.tag = 'a'"), "line 1, column 9: expected an operator or the end of the expression");
+  EXPECT_EQ(refusal("(req.tag = 'a')"), "line 1, column 10: = is not an operator; use ==");
+  EXPECT_THAT(refusal("req.tag.startswith('v')"), HasSubstr("is not supported; use .startsWith()"));
+  EXPECT_EQ(refusal("req.tag 'a'"), "line 1, column 9: expected an operator or the end of the expression");
   EXPECT_EQ(refusal("true &&\n  ('ü' == req.tag"), "line 2, column 18: expected )");
   EXPECT_EQ(refusal("req.tag == 'a"), "line 1, column 12: the string has no closing quote");
   EXPECT_EQ(refusal("req.tag.isIP()"), "line 1, column 9: the function .isIP() is not supported");

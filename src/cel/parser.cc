@@ -69,6 +69,7 @@ struct MissingOperand : p::success {};
 struct MissingField : p::success {};
 struct MissingQuote : p::success {};
 struct MissingEnd : p::success {};
+struct Assignment : p::one<'='> {};
 
 struct Blank : p::star<p::sor<p::one<' ', '\t', '\r', '\n', '\f'>, p::seq<p::two<'/'>, p::star<p::not_one<'\n'>>>>> {};
 template <class Rule, Op op, std::size_t adopted = 0>
@@ -134,7 +135,8 @@ template <class Operator, class Operand>
 struct Binary : p::seq<Operand, p::star<Open<Operator, Op::call, 1>, Operand, Close>> {};
 struct Product : Binary<p::one<'*', '/', '%'>, Unary> {};
 struct Sum : Binary<p::one<'+', '-'>, Product> {};
-struct Comparison : p::sor<p::seq<p::one<'<', '>', '=', '!'>, p::one<'='>>, p::one<'<', '>'>, p::keyword<'i', 'n'>> {};
+struct Comparison
+    : p::sor<p::seq<p::one<'<', '>', '=', '!'>, p::one<'='>>, p::one<'<', '>'>, p::keyword<'i', 'n'>, Assignment> {};
 struct Relation : Binary<Comparison, Sum> {};
 
 template <char c, Op op, class Operand>
@@ -182,6 +184,11 @@ struct Action<MissingEnd> {
   static void apply(const auto& in, TreeBuilder&) {
     throw SyntaxError{in.begin(), "expected an operator or the end of the expression"};
   }
+};
+
+template <>
+struct Action<Assignment> {
+  static void apply(const auto& in, TreeBuilder&) { throw SyntaxError{in.begin(), "= is not an operator; use =="}; }
 };
 
 }  // namespace grammar
