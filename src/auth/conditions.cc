@@ -59,6 +59,16 @@ cel::Bindings bindings_for(Fields fields, const Operation& operation) {
   return {{"req", cel::Value::object(std::move(fields))}};
 }
 
+// Expressions have no static types, so this evaluates one for an empty request. Only the claims vary in their types.
+Result<void> require_boolean(const cel::Expression& expression) {
+  if (expression.may_read("req.claims")) return {};
+  const auto result = expression.evaluate(bindings_for(common_fields({}, {}, false), {}));
+  if (!result || result->is(cel::Kind::boolean)) return {};
+  return make_error(ErrorCode::invalid, Subject::config,
+                    "line 1, column 1: a condition must be true or false, but this one has the type " +
+                        std::string(to_string(result->kind())) + "; compare it with a value, as in req.tag == 'v1'");
+}
+
 class RequestPolicy final : public AccessPolicy {
  public:
   RequestPolicy(std::shared_ptr<const ConfiguredPolicy> policy, RequestFacts facts)
@@ -175,6 +185,7 @@ Result<Condition> compile_condition(std::string_view expression, std::string mes
       "req.user.groups", "req.auth.anonymous", "req.auth.admin", "req.client.ip", "req.client.forwardedFor",
       "req.tls.enabled", "req.tls.version",    "req.claims"};
   HANSA_TRY(cel::Expression compiled, cel::Expression::compile(expression, inputs));
+  HANSA_CHECK(require_boolean(compiled));
   return Condition{.expression = std::move(compiled), .message = std::move(message)};
 }
 

@@ -58,7 +58,7 @@ TEST(Conditions, SeeTheRequestAndTheCaller) {
 }
 
 TEST(Conditions, FailClosedAndWithoutAMessage) {
-  for (const char* expression : {"req.claims.ref != 'main'", "req.repository", "req.client.forwardedFor[0] != ''"}) {
+  for (const char* expression : {"req.claims.ref != 'main'", "req.claims", "req.client.forwardedFor[0] != ''"}) {
     EXPECT_FALSE(only_if({expression})->allows(alice, Action::read, name("a"))) << expression;
     EXPECT_EQ(only_if({expression})->denial_message(alice, Action::read, name("a")), "") << expression;
   }
@@ -66,6 +66,15 @@ TEST(Conditions, FailClosedAndWithoutAMessage) {
   damaged.claims = std::make_shared<const std::string>("{");
   EXPECT_TRUE(only_if({"!has(req.claims.banned)"})->allows(alice, Action::read, name("a")));
   EXPECT_FALSE(only_if({"!has(req.claims.banned)"})->allows(damaged, Action::read, name("a")));
+}
+
+TEST(Conditions, MustBeBoolean) {
+  for (const char* expression : {"req.tag", "req.user.groups", "size(req.tag)", "'true'"}) {
+    EXPECT_FALSE(compile_condition(expression, "")) << expression;
+  }
+  for (const char* expression : {"req.tls.enabled", "req.claims.?admin.orValue('')", "int(req.tag) > 1"}) {
+    EXPECT_TRUE(compile_condition(expression, "")) << expression;
+  }
 }
 
 TEST(Conditions, GrantNothingWithoutARequestButStillRestrict) {

@@ -134,6 +134,10 @@ int verify(const std::string& file) {
     }
   }
   if (const auto& ldap = loaded->http.auth.ldap) {
+    auto no_files = *ldap;  // What fails without files, such as the filter, is wrong on every machine.
+    no_files.credentials_file.clear();
+    no_files.transport = auth::LdapSettings::Transport::plain;  // TLS would read the certificate authorities.
+    if (auto valid = server::check_ldap(no_files); !valid) return fail(std::move(valid).error().with_context(file));
     if (const auto usable = server::check_ldap(*ldap); !usable) warnings.push_back(usable.error().message);
   }
   if (const auto read = server::read_openid_registrations(loaded->http.auth.openid); !read) {

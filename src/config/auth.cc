@@ -67,6 +67,9 @@ Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
   out.secure_session = in.flag("http.auth.secureSession");
   out.fail_delay = read_fail_delay(in, problems);
   out.ldap = read_ldap(in, problems);
+  if (out.api_keys && out.htpasswd.empty() && !out.ldap && out.openid.providers.empty()) {
+    problems.warn("http.auth.apikey", "no user can create a key; configure htpasswd, ldap or openid in http.auth");
+  }
   out.mtls = read_certificate_settings(in, http.client_certificates(), problems);
   out.bearer = read_bearer(in, out.has_passwords(), problems);  // Last, because it depends on the other methods.
   return out;

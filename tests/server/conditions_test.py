@@ -88,6 +88,7 @@ class Conditions(ht.TestCase):
 
     def test_invalid_condition_is_refused_with_its_position(self):
         for condition, problem in [({'expression': "true &&\n req.tags == 'a'"}, 'line 2, column 6: "req.tags" does not'),
+                                   ({'expression': 'req.tag'}, 'line 1, column 1: a condition must be true or false'),
                                    ({'message': 'no expression'}, 'is missing')]:
             config = {'storage': {'rootDirectory': 'data'},
                       'http': {'accessControl': {'adminPolicy': {'users': ['root'], 'conditions': [condition]}}}}

@@ -58,6 +58,21 @@ class Mistakes(ht.TestCase):
         rights = {'**': {'anonymousPolicy': ['read']}, 'secret/**': None}
         self.assert_rejected(self.config(self.base(http={'accessControl': {'repositories': rights}})), 'secret/**', 'null')
 
+    def test_a_malformed_ldap_filter_is_an_error_and_a_missing_file_a_warning(self):
+        missing = str(self.directory / 'missing')
+        ldap = {'address': '127.0.0.1', 'baseDN': 'dc=example', 'userAttribute': 'uid', 'userFilter': '(sn=x)',
+                'credentialsFile': missing, 'caCert': missing}
+        done = self.hansa('verify', self.config(self.base(http={'auth': {'ldap': ldap}})))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn('warning: http.auth.ldap.credentialsFile: ', done.stderr)
+        path = self.config(self.base(http={'auth': {'ldap': ldap | {'userFilter': '(sn=x'}}}))
+        self.assert_rejected(path, str(path), 'http.auth.ldap.userFilter: ')
+
+    def test_api_keys_that_no_user_can_create_cause_a_warning(self):
+        for more, warns in (({}, True), ({'htpasswd': {'path': 'users'}}, False)):
+            done = self.hansa('verify', self.config(self.base(http={'auth': {'apikey': True} | more})))
+            self.assertEqual((done.returncode, 'no user can create a key' in done.stderr), (0, warns), done.stderr)
+
     def test_a_port_out_of_range_is_refused(self):
         self.assert_rejected(self.config(self.base(http={'port': '70000'})), 'port', '70000')
 
