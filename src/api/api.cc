@@ -58,6 +58,35 @@ bool permitted(const Call& call, Need need) {
   return false;
 }
 
+// Returns true if the caller uses an API key whose scopes alone forbid the request, whatever its owner may do.
+bool outside_key_scopes(const Call& call, Need need) {
+  const auth::Login& login = call.caller.login;
+  if (login.rights != auth::Rights::narrowed) return false;
+  const auth::Access scopes(login.identity, login.policy);
+  switch (need) {
+    case Need::nothing:
+    case Need::identity: return false;
+    case Need::read_or_ticket:
+    case Need::read: return !scopes.may(auth::Action::read, call.repository);
+    case Need::push: return !scopes.may_push(call.repository);
+    case Need::remove: return !scopes.may(auth::Action::remove, call.repository);
+    case Need::metrics: return !login.metrics_in_scope;
+    case Need::user: return true;
+    case Need::status:
+    case Need::admin: return !scopes.is_admin();
+  }
+  return false;
+}
+
+Error not_permitted(const Call& call, Need need) {
+  const std::string& user = call.access.identity().user;
+  return make_error(
+      ErrorCode::denied, Subject::repository,
+      outside_key_scopes(call, need)
+          ? "the scopes of this API key do not allow this operation; use another key"
+          : "\"" + user + "\" does not have permission for this operation; contact the registry's administrator");
+}
+
 // What handling a request has revealed, for logging and error responses.
 struct RequestInfo {
   std::string user;
@@ -185,11 +214,7 @@ class Api {
     }
     if (!name) co_return name.error();
     if (route.implies_existence) info.repository = call.repository.text();
-    if (!permitted(call, route.need)) {
-      co_return make_error(
-          ErrorCode::denied, Subject::repository,
-          "\"" + info.user + "\" does not have permission for this operation; contact the registry's administrator");
-    }
+    if (!permitted(call, route.need)) co_return not_permitted(call, route.need);
     if (route.body_limit && request.content_length.value_or(0) > *route.body_limit) {
       co_return make_error(ErrorCode::too_large, route.body_subject,
                            "the body of this request may have at most " + std::to_string(*route.body_limit) +

@@ -21,6 +21,14 @@ bool has_own_token(const Credentials& credentials) {
   return bearer_token_of(credentials).value_or("").starts_with(token_prefix);
 }
 
+// Returns the user name for the log. A name that the configuration does not know may be a misplaced password or key.
+std::string loggable_user(const Credentials& credentials, const UserDirectory& users) {
+  const auto sent = parse_basic(credentials.authorization.value_or(""));
+  if (!sent) return {};
+  const bool known = users.password_fingerprint(sent->user) || !users.configured_groups(sent->user).empty();
+  return known ? sent->user : "(not in htpasswd or accessControl.groups)";
+}
+
 std::vector<std::shared_ptr<PasswordVerifier>> verifiers_in_order(std::shared_ptr<PasswordVerifier> htpasswd,
                                                                   const AuthSettings& settings) {
   auto all = settings.verifiers;
@@ -136,7 +144,9 @@ io::Task<Result<Admission>> Chain::authenticate(const Credentials& credentials) 
   Result<Admission> admission = co_await methods->authenticate(credentials);
   if (admission || admission.error().code != ErrorCode::unauthenticated) co_return admission;
   if (!has_authorization(credentials)) co_return unauthenticated_error("authentication required");
-  log_.info("refused credentials", {{"client", credentials.address}, {"reason", admission.error().message}});
+  log_.info("refused credentials", {{"client", credentials.address},
+                                    {"user", loggable_user(credentials, *this)},
+                                    {"reason", admission.error().message}});
   // Hansa's own tokens cannot be guessed, and expire in the normal course of a long transfer.
   if (methods->settings.fail_delay > io::Duration::zero() && !has_own_token(credentials)) {
     HANSA_CO_CHECK(co_await io::sleep_for(methods->settings.fail_delay));

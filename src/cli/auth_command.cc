@@ -74,20 +74,40 @@ Result<void> print_auth_list(const std::string& root, nlohmann::json request, co
   return {};
 }
 
-Result<void> revoke_credentials(const std::string& root, const char* kind, const char* noun, const std::string& id,
+// Returns the number of revoked credentials.
+Result<std::size_t> revoke_kind(const std::string& root, const char* kind, const std::string& id,
                                 const std::string& user) {
-  if (id.empty() && user.empty()) return {};
+  if (id.empty() && user.empty()) return std::size_t{0};
   HANSA_TRY(nlohmann::json answer, ask_auth(root, {{"verb", "revoke"}, {"kind", kind}, {"id", id}, {"user", user}}));
-  std::printf("revoked %s %s%s\n", answer["revoked"].dump().c_str(), noun, answer["revoked"] == 1 ? "" : "s");
+  if (!answer["revoked"].is_number_unsigned())
+    return make_error(ErrorCode::corrupt, "the server's answer has no count");
+  return answer["revoked"].get<std::size_t>();
+}
+
+void print_revoked(std::size_t count, const char* noun) {
+  if (count > 0) std::printf("revoked %zu %s%s\n", count, noun, count == 1 ? "" : "s");
+}
+
+Result<void> revoke_credentials(const std::string& root, const AuthArguments& arguments) {
+  // Sessions end first, because one could create another key.
+  HANSA_TRY(const std::size_t sessions, revoke_kind(root, "sessions", arguments.session, arguments.user));
+  print_revoked(sessions, "session");
+  HANSA_TRY(const std::size_t keys, revoke_kind(root, "apiKeys", arguments.key, arguments.user));
+  print_revoked(keys, "API key");
+  if (sessions + keys > 0) return {};
+  if (arguments.user.empty()) {
+    std::puts("nothing was revoked");
+  } else {
+    std::printf(
+        "nothing was revoked: \"%s\" has no sessions or API keys; check the spelling and case of the name with "
+        "hansa auth keys and hansa auth sessions\n",
+        arguments.user.c_str());
+  }
   return {};
 }
 
 Result<void> run_auth_verb(const std::string& root, const std::string& verb, const AuthArguments& arguments) {
-  if (verb == "revoke") {
-    // Sessions end first, because one could create another key.
-    HANSA_CHECK(revoke_credentials(root, "sessions", "session", arguments.session, arguments.user));
-    return revoke_credentials(root, "apiKeys", "API key", arguments.key, arguments.user);
-  }
+  if (verb == "revoke") return revoke_credentials(root, arguments);
   if (verb == "signing-keys" || verb == "rotate") {
     return print_auth_list(root, {{"verb", verb}, {"revokeOld", arguments.revoke_old}}, "signingKeys", arguments.json,
                            {{"ID", "id"}, {"CURRENT", "current"}, {"RETIRED", "retiredAt"}});

@@ -173,6 +173,24 @@ class ApiKeys(AccountsCase):
         self.assertEqual(self.status('GET', MANIFEST, headers=self.token(login)), 403)
         self.assertEqual(self.status('POST', KEYS, body='{}', user=login), 403)
 
+    def test_a_refusal_blames_the_scopes_only_if_they_forbid_the_request(self):
+        login = self.new_key('bob', scopes=['repository:team/**:pull'])['login']
+        for method, path, text in (('GET', MANIFEST, b'does not have permission'),
+                                   ('DELETE', MANIFEST, b'the scopes of this API key'),
+                                   ('GET', '/v2/other/app/tags/list', b'the scopes of this API key'),
+                                   ('GET', KEYS, b'the scopes of this API key')):
+            self.assertIn(text, self.node.request(method, path, user=login).body, (method, path))
+
+    def test_only_the_log_explains_a_refused_login_and_it_names_only_known_users(self):
+        key = self.new_key()['apiKey']
+        bodies = {self.node.request('GET', '/v2/', user=login).body for login in ('ann:wrong', f'bob:{key}', f'{key}:x')}
+        self.assertEqual(len(bodies), 1)
+        self.node.stop()
+        lines = [json.loads(line) for line in self.node.log().splitlines() if 'refused credentials' in line]
+        self.assertEqual([(line.get('user'), 'API key' in line['reason']) for line in lines],
+                         [('ann', False), ('bob', True), ('(not in htpasswd or accessControl.groups)', False)])
+        self.assertNotIn(key, self.node.log())
+
     def test_a_key_with_scopes_cannot_change_its_owners_stars(self):
         self.node.stop()
         self.node.config['extensions'] |= {'search': {'enable': True}, 'ui': {'enable': True}}
@@ -234,6 +252,7 @@ class Administration(AccountsCase):
         [session] = json.loads(self.hansa('sessions', '--user', 'bob', '--json').stdout)['sessions']
         self.assertEqual(self.hansa('revoke', check=False).returncode, 2)
         self.assertIn('no API key', self.hansa('revoke', '--key', 'unknown', check=False).stderr)
+        self.assertRegex(self.hansa('revoke', '--user', 'Ann').stdout, '^nothing was revoked: "Ann" .* spelling')
         self.assertEqual(self.hansa('revoke', '--user', 'ann').stdout, 'revoked 1 session\nrevoked 1 API key\n')
         self.assertEqual([self.status('GET', '/v2/', headers=each) for each in (browser, bob)], [401, 200])
         self.assertEqual(self.status('GET', '/v2/', user=key['login']), 401)
@@ -242,7 +261,8 @@ class Administration(AccountsCase):
         self.node.stop()
         for action, count in (('session_started', 2), ('session_revoked', 2), ('api_key_created', 1)):
             self.assertEqual(len(self.audited(action)), count, action)
-        self.assertEqual([line['object'] for line in self.audited('api_key_revoked')], [key['uuid']])
+        self.assertEqual([(line['object'], line['method']) for line in self.audited('api_key_revoked')],
+                         [(key['uuid'], 'command_line')])
         for secret in (key['apiKey'], browser['Cookie'].split('=')[1]):
             self.assertNotIn(secret, self.audit.read_text() + self.node.log())
 
