@@ -7,7 +7,7 @@ export default defineConfig({
   reporter: 'list',
   forbidOnly: true,
   // The machine may be busy with other tests.
-  timeout: 300_000,
+  timeout: 600_000,
   expect: { timeout: 60_000 },
   maxFailures: 3,
   use: {

@@ -1,7 +1,7 @@
 // Maps paths to pages. The server answers the same first segments with index.html (src/api/ui/pages.cc).
 import { Redirect } from './components/Link';
 import { paths } from './lib/paths';
-import { parseReference } from './model/reference';
+import { parseReference, parseZotReference } from './model/reference';
 import { AboutPage } from './pages/AboutPage';
 import { AccountPage } from './pages/account/AccountPage';
 import { AdminPage } from './pages/account/AdminPage';
@@ -21,7 +21,7 @@ export const isOpenToAll = (path: string) => clusterOnly || path === '/login' ||
 export function pageAt(path: string) {
   const [, first, ...others] = path.split('/');
   const rest = others.join('/');
-  const reference = parseReference(rest);
+  const reference = parseReference(rest) ?? parseZotReference(rest);
   switch (first) {
     case '':
       return <HomePage />;

@@ -4,6 +4,7 @@ import {
   button,
   expect,
   expectAccessible,
+  expectToast,
   expectToFitPhone,
   heading,
   link,
@@ -75,6 +76,20 @@ test('tags are deleted only after a confirmation, and only those that are shown'
   await expect(page.locator('tbody th a')).toHaveText(['keep']);
 });
 
+test('cancelling a deletion spares the remaining tags', async ({ page }) => {
+  let answer = () => {};
+  const answered = new Promise<void>((resolve) => (answer = resolve));
+  await page.route('**/v2/test/many/manifests/*', (route) => answered.then(() => route.fulfill({ status: 202 })));
+  await startSession(page, 'alice');
+  await page.goto('image/test/many?q=build-2');
+  await page.getByLabel('Select all tags on this page').check();
+  await button(page, 'Delete').click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+  await button(page, 'Cancel').click();
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+  await expectToast(page, 'Deleted 1 of 10 tags.', answer);
+});
+
 test('an API key is shown once, has its scope and expiry, and ends when it is revoked', async ({ page, request }) => {
   await startSession(page, 'bob');
   await page.goto('user/apikey');
@@ -108,8 +123,10 @@ test('an administrator ends the session of another user, who must then log in', 
   await button(page, 'Revoke the session of carol').click();
   await page.getByRole('dialog').getByRole('button', { name: 'Revoke' }).click();
   await expect(page.getByText('There are no sessions')).toBeVisible();
-  await button(carol, 'carol').click();
-  await carol.getByRole('banner').getByRole('link', { name: 'Sessions' }).click();
+  // The user menu may vanish at any moment now, because the page also checks its session when it gets the focus.
+  await button(carol, 'Try again').click();
+  await expect(link(carol, 'Log in')).toBeVisible();
+  await carol.goto('user/sessions');
   await expect(heading(carol)).toHaveText('Log in');
   await carol.close();
 });

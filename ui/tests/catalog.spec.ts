@@ -1,6 +1,6 @@
 // What an anonymous visitor can do.
 import type { Page } from '@playwright/test';
-import { button, expect, expectAccessible, expectToFitPhone, heading, link, test } from './fixtures';
+import { button, expect, expectAccessible, expectToast, expectToFitPhone, heading, link, test } from './fixtures';
 
 const searchApi = '**/v2/_zot/ext/search';
 const results = (page: Page) => page.locator('.rows .row-title a');
@@ -54,8 +54,7 @@ test('the pull command fits the kind of content and can be copied', async ({ pag
   await context.grantPermissions(['clipboard-read', 'clipboard-write']);
   await page.goto('image/shop/orders:2.4.1');
   await page.getByLabel('By digest').check();
-  await button(page, 'Copy the pull command').click();
-  await expect(page.getByText('Copied the pull command.')).toBeVisible();
+  await expectToast(page, 'Copied the pull command.', () => button(page, 'Copy the pull command').click());
   expect(await page.evaluate(() => navigator.clipboard.readText())).toMatch(
     new RegExp(`^docker pull ${host}/shop/orders@sha256:[0-9a-f]{64}$`),
   );
@@ -83,6 +82,11 @@ test('layers are drawn to scale beside their steps, and nothing suggests a scan'
   await expect(step('RUN pip install')).toContainText('23.2 kB');
   await page.goto('image/library/alpine:3.22');
   await expect(page.getByText('linux/s390x not stored')).toBeVisible();
+});
+
+test("a link of zot's interface may name a tag with capital letters", async ({ page }) => {
+  await page.goto('image/shop%2Forders/tag/RC1');
+  await expect(page.getByRole('main')).toContainText('shop/orders:RC1 does not exist');
 });
 
 test('referrers form a tree, and each has a page with its files', async ({ page }) => {
@@ -120,6 +124,7 @@ test('two tags are compared by their layers and settings', async ({ page }) => {
   await expect(page.getByText('Both tags name the same content')).toBeVisible();
   await page.getByLabel('To', { exact: true }).fill('absent');
   await page.keyboard.press('Enter');
+  expect(await page.getByText('Both tags name the same content').count()).toBe(0);
   await expect(page.getByRole('alert')).toContainText('The tag absent does not exist');
 });
 

@@ -66,6 +66,18 @@ export async function expectToFitPhone(page: Page) {
   await page.setViewportSize(desktop);
 }
 
+/** Checks that `action` leads to a toast. It records them, because a busy machine could miss one that has vanished. */
+export async function expectToast(page: Page, text: string, action: () => unknown) {
+  const shown = await page.locator('.toasts').evaluateHandle((toasts) => {
+    const texts: (string | null)[] = [];
+    const changes = { subtree: true, childList: true, characterData: true };
+    new MutationObserver(() => texts.push(toasts.textContent)).observe(toasts, changes);
+    return texts;
+  });
+  await action();
+  await expect.poll(() => shown.jsonValue()).toContain(text);
+}
+
 export const heading = (page: Page) => page.getByRole('heading', { level: 1 });
 export const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true });
 export const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });

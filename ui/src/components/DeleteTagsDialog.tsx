@@ -13,12 +13,17 @@ interface Props {
 
 export function DeleteTagsDialog({ repository, tags, onDeleted, onClose }: Props) {
   const what = counted(tags.length, 'tag');
-  async function deleteAll() {
+  async function deleteAll(cancelled: AbortSignal) {
+    let deleted = 0;
     try {
-      for (const tag of tags) await deleteTag(repository, tag);
-      toast(`Deleted ${what}.`);
+      for (const tag of tags) {
+        await deleteTag(repository, tag);
+        deleted += 1;
+        if (cancelled.aborted) return;
+      }
       onDeleted();
     } finally {
+      if (deleted > 0) toast(deleted < tags.length ? `Deleted ${deleted} of ${what}.` : `Deleted ${what}.`);
       refreshQueries();
     }
   }

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useAction } from '../lib/hooks';
 import { ErrorNotice } from './states';
 
@@ -26,14 +26,22 @@ export function Dialog({ title, onClose, children }: DialogProps) {
   );
 }
 
-/** Asks before an operation that cannot be undone. Stays open with the error if the operation fails. */
+/**
+ * Asks before an operation that cannot be undone. Stays open with the error if the operation fails. The signal of
+ * `action` is aborted if the user cancels or leaves the page while it runs.
+ */
 export function ConfirmDialog({
   verb,
   action,
   children,
   ...dialog
-}: DialogProps & { verb: string; action: () => Promise<void> }) {
-  const { run, busy, error } = useAction(() => action().then(dialog.onClose));
+}: DialogProps & { verb: string; action: (cancelled: AbortSignal) => Promise<void> }) {
+  const [closed] = useState(() => new AbortController());
+  useLayoutEffect(() => () => closed.abort(), []);
+  const { run, busy, error } = useAction(async () => {
+    await action(closed.signal);
+    if (!closed.signal.aborted) dialog.onClose();
+  });
   return (
     <Dialog {...dialog}>
       {children}

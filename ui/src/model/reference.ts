@@ -19,6 +19,12 @@ export function parseReference(text: string): Reference | undefined {
   return { repository };
 }
 
+/** Parses "REPOSITORY/tag/TAG", which is how the links of zot's interface name a tag. */
+export function parseZotReference(text: string): Reference | undefined {
+  const [, repository, tag] = /^(.+)\/tag\/([^/]+)$/.exec(text) ?? [];
+  return repository ? parseReference(`${repository}:${tag}`) : undefined;
+}
+
 export function formatReference({ repository, tag, digest }: Reference): string {
   return repository + (digest ? `@${digest}` : tag ? `:${tag}` : '');
 }

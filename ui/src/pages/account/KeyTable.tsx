@@ -64,7 +64,7 @@ export function KeyTable({
               <RevokeButton
                 collection={collection}
                 id={key.uuid}
-                what={`the key ${key.label || key.uuid}`}
+                what={`the key ${key.label || key.uuid}${showsUsers ? ` of ${key.user}` : ''}`}
                 consequence="Every client that uses this key loses its access at once."
               />
             </td>

@@ -108,7 +108,8 @@ export function ComparePage({ repository }: { repository: string }) {
         <TagField label="To" repository={repository} tag={to} onChoose={(tag) => updateQuery({ to: tag })} />
       </div>
       {isTag(from) && isTag(to) ? (
-        <Result repository={repository} from={from} to={to} />
+        // The key keeps the result for other tags from being shown under the names of these.
+        <Result key={`${from} ${to}`} repository={repository} from={from} to={to} />
       ) : (
         <EmptyState icon="compare" title="Choose two tags">
           <p>You will see which layers they share and which settings differ.</p>

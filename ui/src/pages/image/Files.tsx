@@ -1,4 +1,5 @@
 import { blobPath } from '../../api/content';
+import { accessToken } from '../../api/http';
 import { Digest } from '../../components/Copy';
 import { Card, PropertyCard, Table } from '../../components/display';
 import { Icon } from '../../components/Icon';
@@ -25,7 +26,8 @@ function FileRow({ repository, file, isManifest }: { repository: string; file: D
       </td>
       <td class="number">{sizeText(file.size)}</td>
       <td class="control">
-        {isDigest(digest) && !isManifest && (
+        {/* A link cannot carry an access token. */}
+        {isDigest(digest) && !isManifest && !accessToken.get() && (
           <a
             class="icon-button"
             href={prefix + blobPath(repository, digest)}

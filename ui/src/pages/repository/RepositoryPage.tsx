@@ -8,6 +8,7 @@ import { useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { platformNames } from '../../model/manifest';
+import { parseZotReference } from '../../model/reference';
 import { NotFoundPage } from '../NotFoundPage';
 import { Marks } from './Marks';
 import { TagList } from './TagList';
@@ -77,9 +78,8 @@ function RepositoryView({ repository, lastPushed }: { repository: Repository; la
 }
 
 function Missing({ name }: { name: string }) {
-  // zot's interface has the page of a tag at /image/REPOSITORY/tag/TAG.
-  const [, repository, tag] = /^(.+)\/tag\/([^/]+)$/.exec(name) ?? [];
-  return repository ? <Redirect to={paths.image({ repository, tag })} /> : <NotFoundPage name={name} />;
+  const reference = parseZotReference(name);
+  return reference ? <Redirect to={paths.image(reference)} /> : <NotFoundPage name={name} />;
 }
 
 export function RepositoryPage({ name }: { name: string }) {
