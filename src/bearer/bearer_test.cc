@@ -247,6 +247,8 @@ TEST_F(ExchangeTest, ChecksOwnCredentialsAndForwardsTheRest) {
 TEST(Form, IsDecodedInOrder) {
   EXPECT_EQ(must(parse_form("a=1+2%2B&&b&a=x=y")), (cloud::Query{{"a", "1 2+"}, {"b", ""}, {"a", "x=y"}}));
   EXPECT_THAT(outcome(parse_form("a=%zz")), StartsWith("invalid"));
+  EXPECT_THAT(outcome(parse_form("a=%00")), StartsWith("invalid"));
+  EXPECT_THAT(outcome(parse_form(std::string("a=") + '\0')), StartsWith("invalid"));
 }
 
 }  // namespace

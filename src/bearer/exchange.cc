@@ -87,6 +87,8 @@ bool has_misplaced_secret(const ExchangeRequest& request, const ExchangeRules& r
 }  // namespace
 
 Result<cloud::Query> parse_form(std::string_view text) {
+  // percent_decode() refuses only the encoded form, and an upstream might cut a parameter at this byte.
+  if (text.contains('\0')) return make_error(ErrorCode::invalid, Subject::request, "the form contains a zero byte");
   cloud::Query fields;
   for (const auto part : std::views::split(text, '&')) {
     std::string field(part.begin(), part.end());
