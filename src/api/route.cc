@@ -61,6 +61,8 @@ bool RouteTable::fits(const Pattern& pattern, const std::vector<std::string>& se
     if (segments.size() <= fixed || !std::equal(pattern.head.begin(), pattern.head.end(), segments.begin())) {
       return false;
     }
+    const auto is_dots = [](const std::string& segment) { return segment == "." || segment == ".."; };
+    if (std::ranges::any_of(segments, is_dots)) return false;
     match.name.clear();
     match.parameter = segments[fixed];
     for (std::size_t i = fixed + 1; i < segments.size(); ++i) match.parameter += '/' + segments[i];

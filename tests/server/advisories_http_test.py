@@ -195,10 +195,12 @@ class Http(ht.TestCase):
 
     def test_golang_jwt_cve_2025_30204_header_full_of_separators_is_cheap_to_reject(self):
         """A header that a parser could split into many parts is rejected by its length or its scheme."""
-        many = 60_000
+        self.target = self.server('informative', users={'alice': 'a'})
+        many, reason = 60_000, 'the Authorization field is too long'
         for text in ('.' * many, ',' * many, 'Bearer ' + '.' * many, 'Basic ' + '=' * many, 'Basic' + ' ' * 7_000):
+            before = self.target.log().count(reason)
             status, _, body = self.raw(hc.request('GET /v2/ HTTP/1.1', 'Authorization: ' + text, 'Connection: close'))
             self.assertIn(status, (400, 401, 431), text[:20])
             self.assertLess(len(body), 1000)
-            if len(text) >= many:
-                self.assertIn(b'too long', body, text[:20])  # rejected before it is parsed
+            if text.startswith('Basic ='):  # All refusals look alike, so only the log shows that it was not parsed.
+                ht.wait_for(lambda seen=before: self.target.log().count(reason) > seen, 20, 'the reason is logged')
