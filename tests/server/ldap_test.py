@@ -4,8 +4,11 @@ import json
 import os
 import pathlib
 import signal
+import socket
+import ssl
 import tempfile
 import time
+import warnings
 
 import hansa_testing as ht
 import slapd
@@ -125,6 +128,24 @@ class Logins(ht.TestCase):
         server.stop()
         self.assertIn('the server refuses bindDN', server.log())
         self.assertNotRegex(server.log(), '(outdated|searcher|alice)-password')
+
+    def test_no_password_is_sent_over_an_outdated_version_of_tls(self):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(self.ldap.tls.cert, self.ldap.tls.key)
+        context.set_ciphers('ALL:@SECLEVEL=0')
+        with warnings.catch_warnings(action='ignore', category=DeprecationWarning):
+            context.minimum_version = context.maximum_version = ssl.TLSVersion.TLSv1_1
+        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        listener.settimeout(60)
+        server = self.registry_with('outdated', insecure=False, port=listener.getsockname()[1],
+                                    caCert=str(self.ldap.tls.ca))
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            login = pool.submit(status, server, ALICE)
+            with context.wrap_socket(listener.accept()[0], server_side=True) as connection:
+                self.assertNotIn(b'password', connection.recv(4096))
+            self.assertEqual(login.result(), 503)
+        server.stop()
+        self.assertIn('enable TLS 1.2 or later', server.log())
 
     def test_unusable_settings_prevent_the_start(self):
         missing = str(self.directory / 'missing')

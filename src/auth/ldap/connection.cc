@@ -53,21 +53,25 @@ Result<void> set_options(LDAP* handle, const LdapSettings& settings) {
   }
   if (settings.transport == Transport::plain) return {};
   const std::string authorities = authorities_of(settings);
-  // libldap ignores the minimum version if it uses GnuTLS, as Debian's build does. A priority string works there.
-  char* library = nullptr;
-  ldap_get_option(handle, LDAP_OPT_X_TLS_PACKAGE, &library);
-  const bool gnutls = library != nullptr && std::string_view(library) == "GnuTLS";
-  ldap_memfree(library);
   if (set_number(handle, LDAP_OPT_X_TLS_REQUIRE_CERT,
                  settings.skip_verify ? LDAP_OPT_X_TLS_NEVER : LDAP_OPT_X_TLS_HARD) &&
       (settings.skip_verify || set_pointer(handle, LDAP_OPT_X_TLS_CACERTFILE, authorities.c_str())) &&
-      (gnutls ? set_pointer(handle, LDAP_OPT_X_TLS_CIPHER_SUITE, "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1")
-              : set_number(handle, LDAP_OPT_X_TLS_PROTOCOL_MIN, LDAP_OPT_X_TLS_PROTOCOL_TLS1_2)) &&
       set_number(handle, LDAP_OPT_X_TLS_NEWCTX, 0)) {
     return {};
   }
   return make_error(ErrorCode::invalid, Subject::config,
                     "http.auth.ldap.caCert: cannot read certificate authorities from " + authorities);
+}
+
+// The version is checked after the handshake and before any password is sent. With GnuTLS, as in Debian, libldap 2.5.13
+// ignores LDAP_OPT_X_TLS_PROTOCOL_MIN, and leaks 8 KiB for each context that is given a priority string instead.
+Result<void> require_current_tls(LDAP* handle) {
+  char* text = nullptr;
+  ldap_get_option(handle, LDAP_OPT_X_TLS_VERSION, &text);
+  const std::string version = text != nullptr ? text : "an unknown protocol";
+  ldap_memfree(text);
+  if (version.ends_with("1.2") || version.ends_with("1.3")) return {};
+  return make_error(ErrorCode::unavailable, "the LDAP server chose " + version + "; enable TLS 1.2 or later there");
 }
 
 // libldap compares the host of this URL with the server's certificate.
@@ -143,9 +147,12 @@ Result<std::unique_ptr<Connection>> Connection::open(const LdapSettings& setting
   const Interruption::Watch watch(interruption, connection->socket());
   const int code =
       settings.transport == Transport::ldaps ? ldap_install_tls(raw) : ldap_start_tls_s(raw, nullptr, nullptr);
-  if (code == LDAP_SUCCESS) return connection;
-  return protocol_error(raw, "cannot start TLS; check the port, and that caCert signs a certificate for the address",
-                        code);
+  if (code != LDAP_SUCCESS) {
+    return protocol_error(raw, "cannot start TLS; check the port, and that caCert signs a certificate for the address",
+                          code);
+  }
+  HANSA_CHECK(require_current_tls(raw));
+  return connection;
 }
 
 // libldap sends an unbind request when the handle is closed.
