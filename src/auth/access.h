@@ -56,6 +56,13 @@ struct MirrorHints {
   std::string via;       // The Hansa-Via header (upstream/client.h).
 };
 
+// Describes the request of a write for events. The client chooses the values, so they grant no rights.
+struct RequestOrigin {
+  std::string address;  // The client's IP address.
+  std::string method;
+  std::string user_agent;
+};
+
 // A barrier of the metadata store (meta::BarrierResult) that was passed to check the credential of a request.
 struct PassedBarrier {
   std::uint64_t revision = 0;
@@ -89,6 +96,10 @@ class Access {
   const MirrorHints& mirror_hints() const { return mirror_hints_; }
   void set_mirror_hints(MirrorHints hints) { mirror_hints_ = std::move(hints); }
 
+  // Returns null except for a client's push or deletion of a manifest.
+  const RequestOrigin* origin() const { return origin_.get(); }
+  void set_origin(RequestOrigin origin) { origin_ = std::make_shared<const RequestOrigin>(std::move(origin)); }
+
   // Returns a barrier that began after the request arrived, if there was one. The lookup of a manifest then needs no
   // other. Code that must see changes made during the request resets it first.
   const std::optional<PassedBarrier>& barrier() const { return barrier_; }
@@ -99,6 +110,7 @@ class Access {
   Identity identity_;
   std::string client_;
   MirrorHints mirror_hints_;
+  std::shared_ptr<const RequestOrigin> origin_;
   std::shared_ptr<const AccessPolicy> policy_;
 };
 

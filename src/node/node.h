@@ -56,6 +56,8 @@ class Service;
 
 namespace hansa::node {
 
+struct Components;
+
 // Maps node ids to peer addresses. The peer network needs this mapping but is created before the node, so the node
 // installs the lookup function later.
 //
@@ -287,6 +289,7 @@ class Node {
   // stop().
   virtual meta::MetadataStore& metadata() = 0;
   virtual catalog::Catalog& catalog() = 0;
+  virtual const Components& components() = 0;  // See node/components.h.
   // Returns the sessions, keys and preferences of users (accounts/accounts.h). They are valid until stop().
   virtual accounts::Accounts& accounts() = 0;
   // Returns null without Options::search. The service (search/service.h) is valid until stop().

@@ -79,6 +79,7 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
   registry::RegistryOptions options;
   options.pulls = counters_.get();
   options.recent_pulls = &recent_pulls_;
+  options.hooks = &hooks_;
   options.secret = secret();
   options.upload_idle_ticks = registry::upload_idle_ticks_for(maintenance::tick_length(maintenance_options()));
   options.max_uploads = options_.max_uploads;
@@ -88,6 +89,7 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
   options.manifest_cache = options_.manifest_cache;
   if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
   registry_ = registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(options), cluster);
+  components_.emplace(Components{.id = id, .plane = *plane_, .hooks = hooks_, .cluster = cluster});
   std::optional<accounts::ClusterPorts> peers;
   if (options_.cluster) {
     peers = {.max_staleness = options_.cluster->max_staleness,
@@ -173,6 +175,7 @@ io::Task<void> NodeBase::end_work() {
 }
 
 void NodeBase::close_registry() {
+  components_.reset();
   maintenance_.reset();
   periodic_.reset();
   mirror_.reset();

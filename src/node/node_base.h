@@ -15,6 +15,7 @@
 #include "io/scope.h"
 #include "maintenance/maintenance.h"
 #include "maintenance/stats/counters.h"
+#include "node/components.h"
 #include "node/node.h"
 #include "registry/service.h"
 #include "search/service.h"
@@ -33,6 +34,7 @@ class NodeBase : public Node {
   mirror::periodic::Periodic* periodic_sync() override { return periodic_.get(); }
   void start_periodic_sync() override;
   catalog::Catalog& catalog() override { return *catalog_; }
+  const Components& components() override { return *components_; }
   accounts::Accounts& accounts() override { return *accounts_; }
   search::Service* search() override { return search_.get(); }
   io::Task<void> await_uploads(io::Duration limit) override { return registry_->await_uploads(limit); }
@@ -103,6 +105,8 @@ class NodeBase : public Node {
  private:
   void open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster);
 
+  registry::Hooks hooks_;
+  std::optional<Components> components_;
   std::unique_ptr<search::Service> search_;
   // These close before scope_, in which the blob plane works.
   io::TaskScope mirror_scope_;

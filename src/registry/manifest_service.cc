@@ -94,9 +94,17 @@ io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Acc
   co_return found;
 }
 
+PullHook* ManifestService::pull_hook(const oci::RepositoryName& repository) const {
+  return deps_.hooks != nullptr ? deps_.hooks->pull_hook(repository) : nullptr;
+}
+
 io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::RepositoryName repository,
                                                      oci::Reference reference) {
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference));
+  if (PullHook* hook = pull_hook(repository)) {
+    ManifestRead read{.who = who, .repository = repository, .digest = found.state->digest, .with_body = false};
+    HANSA_CO_CHECK(co_await hook->check(std::move(read)));
+  }
   // A tag protects its manifest, and the manifest gets a new grace period when the tag is removed.
   const bool tagged = std::holds_alternative<oci::Tag>(reference);
   if (found.renewable && !tagged && who.may_push(repository)) {
@@ -117,7 +125,12 @@ io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::Repo
 io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::RepositoryName repository,
                                                        oci::Reference reference) {
   std::string client = quota_key(who.identity().user, who.client());
-  HANSA_CO_TRY(const auto found, co_await find(std::move(who), repository, reference));
+  PullHook* const hook = pull_hook(repository);
+  HANSA_CO_TRY(const auto found, co_await find(who, repository, reference));
+  if (hook != nullptr) {
+    ManifestRead read{.who = std::move(who), .repository = repository, .digest = found.state->digest};
+    HANSA_CO_CHECK(co_await hook->check(std::move(read)));
+  }
   if (deps_.recent_pulls != nullptr && std::holds_alternative<oci::Digest>(reference)) {
     deps_.recent_pulls->note(repository, found.state->digest);
   }
@@ -147,6 +160,12 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   };
   HANSA_CO_TRY(auto parsed, co_await offload_if_large(size, std::move(parse)));
   auto manifest = std::make_shared<const oci::Manifest>(std::move(parsed));
+  Amendment amendment;
+  if (deps_.hooks != nullptr) {
+    ManifestWrite write{
+        .who = who, .repository = repository, .digest = digest, .tags = tags, .manifest = manifest, .body = body};
+    HANSA_CO_TRY(amendment, co_await deps_.hooks->before_push(std::move(write)));
+  }
   HANSA_CO_TRY(auto stored, co_await deps_.plane.put(repository, digest, *body));
 
   catalog::ManifestPut change{.repository = repository,
@@ -161,11 +180,13 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
                               .may_put_manifest = nullptr,
                               .check_sizes = push.check_sizes};
   set_permission_checks(change, who);
-  PlannerFactory make_planner = [change = std::move(change)](const Durability& durability) -> catalog::Planner {
+  PlannerFactory make_planner = [change = std::move(change), amendment](const Durability& durability) {
     auto put = change;
     put.receipts = durability.receipts;
     put.object = durability.object;
-    return [put = std::move(put)](const catalog::Planning& planning) { return plan_put_manifest(planning, put); };
+    return amended(
+        [put = std::move(put)](const catalog::Planning& planning) { return plan_put_manifest(planning, put); },
+        amendment);
   };
   HANSA_CO_CHECK(co_await deps_.plane.commit(std::move(stored), std::move(make_planner), planning_weight(*manifest)));
   deps_.loader.cache(digest, std::move(body));
@@ -184,6 +205,11 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
     if (detect) HANSA_CHECK(require_no_tag_collision(planning, repository, digest));
     return plan_delete_manifest(planning, repository, digest);
   };
+  if (deps_.hooks != nullptr) {
+    ManifestDeletion deletion{.who = who, .repository = repository, .reference = reference};
+    HANSA_CO_TRY(auto amendment, co_await deps_.hooks->before_deletion(std::move(deletion)));
+    plan = amended(std::move(plan), std::move(amendment));
+  }
   auto done = co_await deps_.deleter.submit(repository, std::move(plan));
   if (done) co_return Result<void>{};
   if (done.error().code != ErrorCode::not_found) co_return done.error();

@@ -8,6 +8,7 @@
 #include "catalog/recent_pulls.h"
 #include "registry/consistent_reader.h"
 #include "registry/deleter.h"
+#include "registry/hooks.h"
 #include "registry/lookup_cache.h"
 #include "registry/manifest_loader.h"
 #include "registry/peer_manifest_lookup.h"
@@ -25,6 +26,7 @@ class ManifestService {
     PeerManifestLookup* peer_lookup;     // Null without other nodes.
     catalog::PullCounter* pulls;         // Null if pulls are not counted.
     catalog::RecentPulls* recent_pulls;  // Null if pulls do not renew untagged manifests.
+    const Hooks* hooks;                  // May be null.
   };
   explicit ManifestService(Dependencies deps) : deps_(deps), lookups_(deps.catalog.changes()) {}
 
@@ -41,6 +43,7 @@ class ManifestService {
   };
   // Checks the read permission and resolves the reference. During an outage it asks the peers, then the stale view.
   io::Task<Result<FoundManifest>> find(auth::Access who, oci::RepositoryName repository, oci::Reference reference);
+  PullHook* pull_hook(const oci::RepositoryName& repository) const;  // Returns null if none applies.
 
   const Dependencies deps_;
   LookupCache<oci::Reference, catalog::ManifestState> lookups_;

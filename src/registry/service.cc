@@ -87,7 +87,8 @@ class RegistryFacade final : public RegistryService {
                     .deleter = deleter_,
                     .peer_lookup = peer_lookup_.get(),
                     .pulls = options.pulls,
-                    .recent_pulls = options.recent_pulls}),
+                    .recent_pulls = options.recent_pulls,
+                    .hooks = options.hooks}),
         blobs_(
             {.catalog = catalog, .plane = plane, .reader = reader_, .deleter = deleter_, .random = random, .log = log},
             options.secret),

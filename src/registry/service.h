@@ -26,6 +26,8 @@
 
 namespace hansa::registry {
 
+class Hooks;
+
 // The components with which a registry reaches the other nodes. They must outlive the registry.
 struct ClusterDependencies {
   io::PeerNetwork& peers;
@@ -54,6 +56,7 @@ struct RegistryOptions {
   std::optional<io::Duration> max_staleness = std::nullopt;
   catalog::PullCounter* pulls = nullptr;         // Counts manifest pulls. May be null.
   catalog::RecentPulls* recent_pulls = nullptr;  // Receives the pulls by digest. May be null.
+  const Hooks* hooks = nullptr;                  // See hooks.h. May be null.
 };
 
 // A Registry with the additional operations that the node needs for maintenance, metrics and peer requests.

@@ -149,6 +149,9 @@ Result<void> Application::start() {
     startup_.set_activity("importing zot's API keys, stars and bookmarks");
     import_zot_users(cluster_environment(), config_, node_->accounts(), [this] { return should_abort_start(); });
   }
+  extensions_ = std::make_unique<Extensions>(
+      ExtensionPorts{clock_, *random_, *disk_, *loops_, log_, auth::Audit(audit_.get()), *node_});
+  HANSA_CHECK(extensions_->start(config_));
   mirroring_->apply(*node_);
   HANSA_CHECK(open_admin_socket());
   serve_api();
@@ -285,6 +288,7 @@ void Application::serve_api() {
       .version = std::string(version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
   if (node_->search() != nullptr) add_search_metrics(metrics_->registry(), *node_->search());
+  extensions_->add_metrics(metrics_->registry());
   api::Services services{.registry = node_->mirror()->registry(),
                          .authenticator = logins_->authenticator(),
                          .metrics = *metrics_,
@@ -304,6 +308,7 @@ void Application::serve_api() {
   services.hydrate_blobs = [this] { return hydrate_blobs_.load(); };
   std::vector<api::Route> routes = api::distribution::routes();
   std::ranges::move(logins_->routes(), std::back_inserter(routes));
+  std::ranges::move(extensions_->routes(), std::back_inserter(routes));
   std::ranges::move(search_.routes(*node_, config_), std::back_inserter(routes));
   routes.push_back(api::cluster_operation_route(std::bind_front(&node::Node::cluster_operation, node_.get())));
   std::ranges::move(ui_routes(*node_, config_), std::back_inserter(routes));
@@ -485,12 +490,14 @@ void Application::stop() {
   listening_ = nullptr;
   close_admin_socket();
   if (cluster_) cluster_->stop_listening();
+  if (extensions_) extensions_->stop();
   if (logins_) logins_->stop();
   if (node_) io::asio::run_and_wait(loops_->executor(0), stop_node(node_.get()));
   if (cluster_) cluster_->close_peers();
   if (loops_) loops_->stop();
   // The server's handler refers to the node, so destroy the server first.
   server_.reset();
+  extensions_.reset();
   logins_.reset();
   node_.reset();
   mirroring_.reset();

@@ -27,6 +27,7 @@
 #include "metrics/server_metrics.h"
 #include "node/node.h"
 #include "server/certificate_expiries.h"
+#include "server/extensions.h"
 #include "server/log.h"
 #include "server/logins.h"
 #include "server/member_bootstrap.h"
@@ -99,6 +100,7 @@ class Application {
   std::unique_ptr<Mirroring> mirroring_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<Logins> logins_;
+  std::unique_ptr<Extensions> extensions_;
   SearchService search_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;
   std::atomic<bool> ready_ = false;

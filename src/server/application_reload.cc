@@ -98,6 +98,7 @@ void Application::reload() {
       config_.log_level = fresh->log_level;
       log_.set_level(config_.log_level);
       all_read = reload_sync(fresh->sync);
+      if (!extensions_->reload(*fresh)) all_read = false;
       io::asio::run_and_wait(loops_->executor(0), update_node_rules(node_.get(), reloadable_rules(config_)));
     }
   }

@@ -77,6 +77,12 @@ Result<registry::ManifestPush> push_of(const Call& call) {
   return push;
 }
 
+auth::RequestOrigin origin_of(const http::Request& request) {
+  return {.address = request.connection.client,
+          .method = std::string(to_string(request.method)),
+          .user_agent = std::string(request.headers.get("User-Agent").value_or(""))};
+}
+
 }  // namespace
 
 ResponseTask get_manifest(Call& call) {
@@ -110,6 +116,7 @@ ResponseTask head_manifest(Call& call) {
 }
 
 ResponseTask put_manifest(Call& call) {
+  call.access.set_origin(origin_of(call.request));
   HANSA_CO_TRY(auto push, push_of(call));
   BodyMemory::Reservation memory(*call.services.bodies, call.access.client());
   HANSA_CO_TRY(push.body, co_await read_body(call.request, oci::max_manifest_size, Subject::manifest, memory));
@@ -131,6 +138,7 @@ ResponseTask put_manifest(Call& call) {
 }
 
 ResponseTask delete_manifest(Call& call) {
+  call.access.set_origin(origin_of(call.request));
   HANSA_CO_TRY(auto reference, existing_reference(call.parameter));
   HANSA_CO_CHECK(co_await call.services.registry.delete_manifest(call.access, call.repository, std::move(reference)));
   http::Response response;

@@ -1,0 +1,20 @@
+// The parts of a running node on which features outside this module are built. They are valid until Node::stop().
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "registry/hooks.h"
+#include "registry/plane/blob_plane.h"
+#include "registry/service.h"
+
+namespace hansa::node {
+
+struct Components {
+  std::string id;  // The id of this node. On a bucket it changes at each start.
+  registry::BlobPlane& plane;
+  registry::Hooks& hooks;
+  std::optional<registry::ClusterDependencies> cluster;  // Absent without other nodes.
+};
+
+}  // namespace hansa::node

@@ -1,0 +1,93 @@
+// Hooks let features outside the registry participate in manifest pushes, deletions and pulls. They see the calls of the
+// Registry interface, after the permission check. The mirror, retention and garbage collection commit their changes
+// themselves.
+//
+// Thread safety: all methods are thread-safe, and hooks are called on any executor. A hook must stay valid until the
+// node has stopped.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "auth/access.h"
+#include "base/mutex.h"
+#include "catalog/catalog.h"
+#include "io/task.h"
+#include "oci/manifest.h"
+#include "oci/name.h"
+
+namespace hansa::registry {
+
+struct ManifestWrite {
+  auth::Access who;
+  oci::RepositoryName repository;
+  oci::Digest digest;
+  std::vector<oci::Tag> tags;  // Empty for a push by digest.
+  std::shared_ptr<const oci::Manifest> manifest;
+  std::shared_ptr<const std::string> body;
+};
+
+struct ManifestDeletion {
+  auth::Access who;
+  oci::RepositoryName repository;
+  oci::Reference reference;  // A tag, or a manifest with all its tags.
+};
+
+struct ManifestRead {
+  auth::Access who;
+  oci::RepositoryName repository;
+  oci::Digest digest;
+  bool with_body = true;  // False for HEAD.
+};
+
+// Adds compares and writes to a plan, or refuses the operation with an error. It runs after the planner and on the same
+// snapshot, once for each attempt, so it must keep no state. The plan has no commit if the operation changes nothing.
+using Amendment = std::function<Result<void>(const catalog::Planning&, catalog::Plan&)>;
+
+// An error refuses the operation. An empty amendment leaves its plan unchanged.
+class WriteHook {
+ public:
+  virtual ~WriteHook() = default;
+  // Called after the manifest was parsed and before its body is stored.
+  virtual io::Task<Result<Amendment>> before_push(ManifestWrite write) = 0;
+  virtual io::Task<Result<Amendment>> before_deletion(ManifestDeletion deletion) = 0;
+};
+
+class PullHook {
+ public:
+  virtual ~PullHook() = default;
+  // Called for every pull, so it must be quick. check() runs only if it returns true.
+  virtual bool applies_to(const oci::RepositoryName& repository) const = 0;
+  // Called after the reference was resolved. An error refuses the pull.
+  virtual io::Task<Result<void>> check(ManifestRead read) = 0;
+};
+
+class Hooks {
+ public:
+  // Write hooks run in the order in which they were added.
+  void add(WriteHook& hook);
+  void set(PullHook& hook) { pull_ = &hook; }
+
+  // These ask all write hooks and combine their amendments.
+  io::Task<Result<Amendment>> before_push(ManifestWrite write) const;
+  io::Task<Result<Amendment>> before_deletion(ManifestDeletion deletion) const;
+  // Returns null if no hook applies to pulls from `repository`.
+  PullHook* pull_hook(const oci::RepositoryName& repository) const;
+
+ private:
+  using Ask = std::function<io::Task<Result<Amendment>>(WriteHook&)>;
+  io::Task<Result<Amendment>> ask_all(Ask ask) const;
+
+  mutable Mutex mutex_;
+  std::vector<WriteHook*> writes_ HANSA_GUARDED_BY(mutex_);
+  std::atomic<PullHook*> pull_ = nullptr;
+};
+
+// Returns a planner that applies `amendment`, which may be empty, to the plans of `planner`.
+catalog::Planner amended(catalog::Planner planner, Amendment amendment);
+
+}  // namespace hansa::registry

@@ -1,0 +1,46 @@
+// An Extension connects one optional feature, such as scanning or events, to the server. server::Extensions owns them.
+#pragma once
+
+#include <vector>
+
+#include "api/route.h"
+#include "auth/audit.h"
+#include "base/log.h"
+#include "config/config.h"
+#include "io/asio/event_loops.h"
+#include "io/clock.h"
+#include "io/disk.h"
+#include "io/random.h"
+#include "metrics/server_metrics.h"
+#include "node/node.h"
+
+namespace hansa::server {
+
+// The referenced objects outlive every extension. The node has started, and existing storage has been imported.
+struct ExtensionPorts {
+  io::Clock& clock;
+  io::Random& random;
+  io::Disk& disk;
+  io::asio::EventLoops& loops;
+  Logger& log;
+  auth::Audit audit;
+  node::Node& node;
+};
+
+// All methods are called on the main thread and may block.
+class Extension {
+ public:
+  virtual ~Extension() = default;
+  // Called once, before the first request. An error ends the start. `config` is valid only during the call.
+  virtual Result<void> start(const config::Config& config) = 0;
+  // Applies the settings that can change at run time. After an error the previous settings must still be in effect.
+  virtual Result<void> reload(const config::Config& /*fresh*/) { return {}; }
+  // These two are called once, after start().
+  virtual std::vector<api::Route> routes() { return {}; }
+  virtual void add_metrics(metrics::Registry& /*registry*/) {}
+  // Ends background work and releases leases, also if start() failed or was not called. All requests have ended, and
+  // the node and the event loops still run. The extension is destroyed after both have stopped.
+  virtual void stop() {}
+};
+
+}  // namespace hansa::server
