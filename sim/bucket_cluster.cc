@@ -77,7 +77,7 @@ void BucketCluster::configure(Machine& machine, node::Ports& ports, node::Option
   bucket.node = machine.id.value();
   for (const auto& [name, store] : ports.stores) bucket.stores[name] = {};
   if (options_.sub_path) {
-    maintenance::StoreOptions& route = bucket.sub_paths[std::string(sim_route)];
+    maintenance::StoreOptions& route = options.sub_paths[std::string(sim_route)];
     route.grace = options.gc_delay;
     route.interval = options.gc_interval;
   }

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -29,9 +30,13 @@ struct StoreOptions {
   std::optional<TimeWindow> window = std::nullopt;
 };
 
+// Returns true if a policy forbids the removal of the tag. It may be called from any thread.
+using IsImmutable = std::function<bool(const oci::RepositoryName&, const oci::Tag&)>;
+
 // The base class has the settings of the default store.
 struct Options : StoreOptions {
-  std::map<std::string, StoreOptions> sub_paths = {};  // The other stores of a node on a bucket, by route.
+  std::map<std::string, StoreOptions> sub_paths = {};  // The other stores, by route.
+  IsImmutable is_immutable = nullptr;                  // Retention keeps these tags. Null means that there are none.
   io::Duration scrub_interval{};                       // Time between scrubs; 0 disables the periodic scrub.
   std::uint64_t scrub_bytes_per_second = 50 * MiB;     // Rate limit of the periodic scrub.
   // How much of the current GC tick had elapsed when the previous process shut down cleanly. Zero in a cluster, where

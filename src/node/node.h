@@ -143,8 +143,7 @@ struct BucketOptions {
     // Optional. Returns the latest error while the requests to the store fail, and otherwise empty text.
     std::function<std::string()> outage = nullptr;
   };
-  std::map<std::string, Store> stores;                         // "default", and one for each route of storage.subPaths.
-  std::map<std::string, maintenance::StoreOptions> sub_paths;  // Garbage collection and retention, by route.
+  std::map<std::string, Store> stores;  // "default", and one for each route of storage.subPaths.
   // See maintenance::Options.
   io::Duration upload_lifetime = maintenance::Options().upload_lifetime;
   io::Duration orphan_scan_interval = maintenance::Options().orphan_scan_interval;
@@ -185,6 +184,9 @@ struct Options {
   io::Duration untagged_grace{};  // The grace period of unreferenced manifests. 0 means `gc_delay`.
   maintenance::Retention retention = {};
   std::optional<maintenance::TimeWindow> gc_window = std::nullopt;  // When periodic collection may start.
+  // The above settings for the routes of storage.subPaths. On disks, all routes share one blob store.
+  std::map<std::string, maintenance::StoreOptions> sub_paths = {};
+  maintenance::IsImmutable is_immutable = nullptr;  // See maintenance::Options.
 
   io::Duration scrub_interval{};                        // 0 disables periodic scrubs.
   std::size_t max_uploads = registry::default_uploads;  // Open upload sessions.

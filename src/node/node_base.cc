@@ -38,8 +38,9 @@ maintenance::Options NodeBase::maintenance_options() const {
   options.untagged_grace = options_.untagged_grace;
   options.retention = options_.retention;
   options.scrub_interval = options_.scrub_interval;
+  options.sub_paths = options_.sub_paths;
+  options.is_immutable = options_.is_immutable;
   if (options_.bucket) {
-    options.sub_paths = options_.bucket->sub_paths;
     options.upload_lifetime = options_.bucket->upload_lifetime;
     options.orphan_scan_interval = options_.bucket->orphan_scan_interval;
   }

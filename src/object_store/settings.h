@@ -28,7 +28,8 @@ struct S3Settings {
   bool dual_stack = false;
   bool accelerate = false;
   bool fips = false;
-  bool log_requests = false;  // True for any loglevel but "off".
+  bool log_requests = false;           // True for any loglevel but "off".
+  std::string redirect_endpoint = {};  // redirectendpoint: the scheme and host of presigned URLs.
   bool operator==(const S3Settings&) const = default;
 };
 

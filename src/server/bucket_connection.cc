@@ -83,15 +83,6 @@ io::Task<void> await_into(io::Task<Result<void>> task, Result<void>* out) {
   *out = co_await std::move(task);
 }
 
-maintenance::StoreOptions collection_of(const config::StoreSettings& store) {
-  return {.collect = store.gc,
-          .grace = store.gc_delay,
-          .interval = store.gc_interval,
-          .untagged_grace = store.retention.delay,
-          .retention = store.retention.rules,
-          .window = store.gc_window};
-}
-
 }  // namespace
 
 Result<std::unique_ptr<BucketConnection>> BucketConnection::open(Ports ports, const config::Config& config,
@@ -214,7 +205,6 @@ void BucketConnection::configure(node::Ports& ports, node::Options& options) {
     bucket.stores[name] = {.redirect = store->redirect_blob_url,
                            .zot_prefix = store->bucket->zot_prefix(),
                            .outage = [counted = stores_.at(name).get()] { return counted->outage(); }};
-    if (name != node::default_store) bucket.sub_paths[name] = collection_of(*store);
   }
 }
 

@@ -6,6 +6,18 @@
 #include "server/data_directory.h"
 
 namespace hansa::server {
+namespace {
+
+maintenance::StoreOptions collection_of(const config::StoreSettings& store) {
+  return {.collect = store.gc,
+          .grace = store.gc_delay,
+          .interval = store.gc_interval,
+          .untagged_grace = store.retention.delay,
+          .retention = store.retention.rules,
+          .window = store.gc_window};
+}
+
+}  // namespace
 
 node::Options node_options(const config::Config& config) {
   node::Options options;
@@ -16,6 +28,7 @@ node::Options node_options(const config::Config& config) {
   options.gc_window = config.storage.gc_window;
   options.untagged_grace = config.storage.retention.delay;
   options.retention = config.storage.retention.rules;
+  for (const config::SubPath& path : config.storage.sub_paths) options.sub_paths[path.route] = collection_of(path);
   options.verify_every = config.storage.verify_every;
   options.scrub_interval = config.scrub_interval.value_or(io::Duration::zero());
   options.reserve = node::default_reserve;

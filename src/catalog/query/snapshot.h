@@ -302,6 +302,8 @@ class Snapshot {
                                                      bool as_child);
 
  private:
+  friend class Reachability;  // Has more queries on the same transaction.
+
   using Id = std::int64_t;  // Id of an interned name; 0 if the view does not contain the name.
   Result<Id> repo_id(const oci::RepositoryName& name);
   Result<Id> digest_id(const oci::Digest& d);

@@ -90,6 +90,9 @@ io::Task<Result<std::vector<Expiring>>> RetentionEnforcer::find_expiring_tags(oc
   }
   auto query = [this, &name, policy] { return expiring_tags(deps_.catalog, name, *policy, options_.of(name).grace); };
   auto expiring = co_await io::blocking(io::Pool::metadata, std::move(query));
+  if (expiring && options_.is_immutable) {
+    std::erase_if(*expiring, [&](const Expiring& one) { return options_.is_immutable(name, one.tag.tag); });
+  }
   if (expiring || expiring.error().code != ErrorCode::too_many) co_return expiring;
   deps_.log.warn("failed to evaluate the retention policy; keeping all tags of the repository",
                  {{"error", expiring.error().message}});
