@@ -159,6 +159,24 @@ void print_storing_members(const nlohmann::json& status) {
   print_table(rows);
 }
 
+// Prints how far an upgrade has come. A server of an earlier version reports no format.
+void print_format(const nlohmann::json& status) {
+  const auto members = status.value("members", nlohmann::json::array());
+  if (!status.contains("format") || members.empty()) return;
+  std::vector<int> supported;
+  for (const auto& member : members) supported.push_back(member.value("format", 0));
+  const auto [lowest, highest] = std::ranges::minmax(supported);
+  const int format = status.value("format", 0);
+  std::string line = "format: " + std::to_string(format);
+  if (lowest > format) {
+    line += "; all members support " + std::to_string(lowest) + ", see hansa cluster raise-format --help";
+  } else if (highest > format) {
+    line += "; " + std::to_string(std::ranges::count(supported, highest)) + " of " + std::to_string(supported.size()) +
+            " members support " + std::to_string(highest);
+  }
+  std::printf("%s\n", line.c_str());
+}
+
 void print_status(const nlohmann::json& status) {
   std::printf("%s\n\n", headline(status).c_str());
   if (status.contains("bucket")) {
@@ -166,11 +184,13 @@ void print_status(const nlohmann::json& status) {
   } else {
     print_storing_members(status);
   }
+  std::printf("\n");
+  print_format(status);
   if (status.contains("metadata") && status["metadata"].contains("reachable")) {  // Absent on a single node.
     const auto& metadata = status["metadata"];
     const bool log = text(metadata, "kind") == "log";
     const std::string store = log ? "commit log at " + text(metadata, "location") : "etcd " + text(metadata, "version");
-    std::printf("\nmetadata: %s, %s; this node has applied revision %s of %s\n", store.c_str(),
+    std::printf("metadata: %s, %s; this node has applied revision %s of %s\n", store.c_str(),
                 metadata.value("reachable", false) ? "reachable" : "NOT reachable", text(metadata, "applied").c_str(),
                 text(metadata, "target").c_str());
     if (log) {
@@ -334,7 +354,8 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.restore = add("restore", "Create a new cluster on this machine from a metadata backup", restore_help);
   out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
   out.checkpoint = add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
-  out.raise_format = add("raise-format", "Switch the commit log to this version's newest format", raise_format_help);
+  out.raise_format =
+      add("raise-format", "End an upgrade by switching to this version's newest format", raise_format_help);
   for (auto* command : {out.init, out.status, out.may_stop}) command->add_flag("--json", out.json, "Print JSON");
   out.backup->add_option("FILE", out.file, "Backup file")->required();
   out.restore->add_option("FILE", out.file, "Backup file; on a bucket, a checkpoint's name or \"latest\"")->required();

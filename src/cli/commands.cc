@@ -9,6 +9,7 @@
 #include <iostream>
 #include <span>
 
+#include "base/version.h"
 #include "cli/auth_command.h"
 #include "cli/backup_command.h"
 #include "cli/cluster_commands.h"
@@ -32,7 +33,6 @@
 #include "server/ldap_login.h"
 #include "server/logins.h"
 #include "server/openid_login.h"
-#include "server/version.h"
 
 namespace hansa::cli {
 namespace {
@@ -110,7 +110,7 @@ int serve(const std::string& file, const std::string& join, const std::vector<st
   }
   if (file.empty()) announce(application);
   (*log)->set_level(level);
-  (*log)->info("serving", {{"version", server::version},
+  (*log)->info("serving", {{"version", program_version},
                            {"address", application.config().http.address},
                            {"port", static_cast<int>(application.port())},
                            {"tls", application.config().http.tls.has_value()},
@@ -501,7 +501,7 @@ int run_command_line(int argc, char** argv) {
   if (import->parsed()) return import_command(arguments);
   if (schema_command->parsed()) std::printf("%s", config::print_json_schema().c_str());
   if (version_command->parsed() || show_version) {
-    std::printf("hansa %s (distribution-spec %s)\n", std::string(server::version).c_str(),
+    std::printf("hansa %s (distribution-spec %s)\n", std::string(program_version).c_str(),
                 std::string(config::spec_version).c_str());
   }
   return 0;

@@ -191,8 +191,8 @@ Example:
   hansa cluster checkpoint config.json)";
 
 inline constexpr const char* raise_format_help =
-    R"(Applies to nodes on a bucket. After an upgrade the commit log keeps its format, so that you can go
-back to the previous version. Run this once all nodes are upgraded. It cannot be undone.
+    R"(After an upgrade the registry keeps its format, so that you can go back to the previous version.
+Run this on one node once all nodes are upgraded; it is refused until then. It cannot be undone.
 
 Example:
   hansa cluster raise-format config.json)";

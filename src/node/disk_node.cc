@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "catalog/plan/format_plan.h"
 #include "catalog/records/bucket_cluster_record.h"
 #include "io/wait.h"
 #include "node/backup.h"
@@ -33,7 +34,7 @@ Result<void> DiskNode::open_metadata() {
   HANSA_TRY(sqlite_store_,
             meta::sqlite::Store::open(ports_.disk, ports_.clock, ports_.log, std::move(options), {&view_}));
   HANSA_TRY(catalog_, catalog::Catalog::open(*sqlite_store_, view_, ports_.clock, ports_.random, ports_.log));
-  return {};
+  return check_metadata_format();
 }
 
 // Only opens the view. await_metadata() opens the catalog once the store is ready.
@@ -109,6 +110,10 @@ Result<void> DiskNode::check_identity() {
 io::Task<Result<void>> DiskNode::store_identity(std::int64_t measured_ms) {
   auto check_directory = [this] { return directory_.check(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::sync, std::move(check_directory)));
+  // With the registry's format in disk.json, an older version stops before it opens a database or starts etcd.
+  if (auto view = catalog_->snapshot()) {
+    identity_.format = std::max(identity_.format, catalog::format_of(*view).value_or(catalog::first_format));
+  }
   Identity stored = identity_;
   stored.measured_ms = measured_ms;
   co_return co_await identity_file_.write(std::move(stored));
@@ -307,7 +312,8 @@ io::Task<Result<std::uint64_t>> DiskNode::back_up(std::string directory) {
 }
 
 io::Task<Result<std::string>> DiskNode::cluster_operation(std::string verb, std::string id) {
-  if (verb == "checkpoint" || verb == "raise-format") {
+  if (verb == "raise-format") co_return co_await raise_format();
+  if (verb == "checkpoint") {
     co_return make_error(ErrorCode::unsupported, Subject::request,
                          "this command applies only to nodes on a bucket, whose metadata is a commit log");
   }

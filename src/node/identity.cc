@@ -4,11 +4,11 @@
 
 #include "base/bytes.h"
 #include "base/mutant.h"
+#include "catalog/records/format_record.h"
 
 namespace hansa::node {
 namespace {
 
-constexpr int identity_format = 1;
 constexpr std::size_t max_identity_bytes = 64 * KiB;
 constexpr std::size_t nonce_bytes = 16;
 constexpr std::size_t node_id_bytes = 8;
@@ -50,7 +50,10 @@ Result<std::optional<Identity>> read_identity(io::Disk& disk, const std::string&
   const std::pair<const char*, std::string*> fields[] = {{"cluster", &identity.cluster}, {"node", &identity.node},
                                                          {"disk", &identity.disk},       {"boot", &identity.boot},
                                                          {"next", &identity.next},       {"secret", &identity.secret}};
-  if (json.value("format", 0) != identity_format) return malformed_identity(root, "its format is unknown");
+  const auto format = json.find("format");
+  if (format == json.end() || !format->is_number_unsigned()) return malformed_identity(root, "no format");
+  HANSA_CHECK(catalog::check_format(identity_path(root), format->get<std::uint64_t>()));
+  identity.format = format->get<std::uint32_t>();
   for (const auto& [name, out] : fields) {
     const auto field = json.find(name);
     if (field == json.end() || !field->is_string()) return malformed_identity(root, std::string("no ") + name);
@@ -69,7 +72,7 @@ Result<std::optional<Identity>> read_identity(io::Disk& disk, const std::string&
 }
 
 Result<void> write_identity(io::Disk& disk, const std::string& root, const Identity& identity) {
-  const nlohmann::json json = {{"format", identity_format},
+  const nlohmann::json json = {{"format", identity.format},
                                {"cluster", identity.cluster},
                                {"node", identity.node},
                                {"disk", identity.disk},

@@ -21,6 +21,7 @@
 namespace hansa::node {
 
 struct Identity {
+  std::uint32_t format = catalog::first_format;  // The newest format of the registry that this directory has seen.
   std::string cluster;
   std::string node;
   std::string disk;
@@ -39,7 +40,7 @@ struct Identity {
 Identity make_identity(io::Random& random);
 
 // Returns nullopt if the file does not exist. Fails with ErrorCode::corrupt and recovery instructions if it is
-// malformed.
+// malformed, and with unsupported if this version lacks its format.
 Result<std::optional<Identity>> read_identity(io::Disk& disk, const std::string& root);
 // Replaces the file atomically and durably.
 Result<void> write_identity(io::Disk& disk, const std::string& root, const Identity& identity);

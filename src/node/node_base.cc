@@ -1,15 +1,14 @@
 #include "node/node_base.h"
 
 #include <limits>
-#include <string_view>
 
+#include "base/version.h"
+#include "catalog/plan/format_plan.h"
 #include "cluster/status/status.h"
 #include "io/wait.h"
 
 namespace hansa::node {
 namespace {
-
-constexpr std::string_view software_version = "0.1.0";
 
 // Only the stores of a cluster keep a history that frequent reports could fill.
 std::size_t early_pull_reports(const Options& options) {
@@ -21,7 +20,8 @@ std::size_t early_pull_reports(const Options& options) {
 
 catalog::NodeRecord NodeBase::node_record() const {
   catalog::NodeRecord record;
-  record.version = software_version;
+  record.version = program_version;
+  record.format = catalog::newest_format;
   if (options_.cluster) {
     record.addresses = {.client = options_.cluster->url, .peer = options_.cluster->peer};
     record.settings = options_.cluster->rules;
@@ -64,7 +64,29 @@ io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
   catalog::Catalog::Read read = [&store] { return store.read(); };
   HANSA_CO_TRY(catalog_,
                catalog::Catalog::open(store, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
-  co_return Result<void>{};
+  co_return check_metadata_format();
+}
+
+Result<void> NodeBase::check_metadata_format() {
+  HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(const std::uint32_t format, catalog::format_of(view));
+  return catalog::check_format("the metadata", format);
+}
+
+io::Task<Result<std::string>> NodeBase::raise_format() {
+  HANSA_CO_CHECK(co_await catalog_->barrier());
+  catalog::Planner plan = [](const catalog::Planning& planning) {
+    return plan_raise_format(planning, catalog::newest_format);
+  };
+  auto done = co_await catalog_->submit(std::move(plan));
+  if (!done) {
+    Error error = std::move(done).error();
+    if (const auto input = collect_status()) error.message = input->names.in_text(error.message);
+    co_return error;
+  }
+  const std::string newest = std::to_string(catalog::newest_format);
+  if (!done->changed) co_return "the registry already has format " + newest + ", the newest of this version";
+  co_return "raised the format to " + newest + "; versions of Hansa that lack it can no longer start";
 }
 
 void NodeBase::open_registry(const std::string& id, const std::string& boot,

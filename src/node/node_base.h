@@ -71,6 +71,10 @@ class NodeBase : public Node {
   meta::etcd::StoreOptions etcd_options() const;
   // Waits for the store and opens the catalog on it.
   io::Task<Result<void>> open_catalog(meta::ReplicatedStore& store);
+  // Fails with ErrorCode::unsupported if this version lacks the format of the catalog.
+  Result<void> check_metadata_format();
+  // Raises the format of the catalog to the newest of this version, and returns the answer for the operator.
+  io::Task<Result<std::string>> raise_format();
   // Creates the pull counters, the registry on plane_, the accounts and the mirror. `boot` identifies this run of node
   // `id`.
   void open_registry(const std::string& id, const std::string& boot,

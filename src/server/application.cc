@@ -15,6 +15,7 @@
 #include "api/api.h"
 #include "api/cluster_operations.h"
 #include "api/distribution/distribution.h"
+#include "base/version.h"
 #include "config/units.h"
 #include "importer/import.h"
 #include "io/asio/posix_disk.h"
@@ -30,7 +31,6 @@
 #include "server/socket_activation.h"
 #include "server/start_pages.h"
 #include "server/ui_routes.h"
-#include "server/version.h"
 #include "server/zot_import.h"
 
 namespace hansa::server {
@@ -285,7 +285,7 @@ Result<void> Application::import_layouts() {
 
 void Application::serve_api() {
   metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
-      .version = std::string(version), .spec_version = std::string(config::spec_version), .commit = ""});
+      .version = std::string(program_version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
   if (node_->search() != nullptr) add_search_metrics(metrics_->registry(), *node_->search());
   extensions_->add_metrics(metrics_->registry());

@@ -6,8 +6,8 @@
 
 #include "accounts/accounts.h"
 #include "api/search/routes.h"
+#include "base/version.h"
 #include "search/service.h"
-#include "server/version.h"
 
 namespace hansa::server {
 namespace {
@@ -26,7 +26,7 @@ std::optional<api::search::ServerInfo::Logins> logins_of(const config::Http& htt
 }  // namespace
 
 void SearchService::configure(const config::Config& config) {
-  api::search::ServerInfo info{.version = std::string(version),
+  api::search::ServerInfo info{.version = std::string(program_version),
                                .spec_version = std::string(config::spec_version),
                                .extensions = {"metrics", "mgmt", "scrub", "search", "sync", "ui", "userprefs"},
                                .logins = logins_of(config.http)};

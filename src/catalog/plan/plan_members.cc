@@ -2,6 +2,7 @@
 #include <bit>
 
 #include "catalog/plan/addresses.h"
+#include "catalog/plan/format_plan.h"
 #include "catalog/plan/plan_parts.h"
 
 namespace hansa::catalog {
@@ -87,6 +88,7 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
   // A restart does not end a drain.
   if (before && before->record.state == NodeState::draining) record.state = before->record.state;
   Draft draft(planning.operation);
+  HANSA_CHECK(require_format(planning, node, draft));
   draft.same(keys::node(id), before ? before->mod : 0).put(keys::node(id), encode(record));
   const NodeAddresses previous = before ? before->record.addresses : NodeAddresses{};
   HANSA_CHECK(claim_addresses(planning, id, addresses_to_claim(node.addresses, previous), draft));

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "catalog/plan/addresses.h"
+#include "catalog/plan/format_plan.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/records/member_records.h"
 
@@ -56,6 +57,7 @@ Result<Plan> plan_bucket_bootstrap(const Planning& planning, BucketClusterRecord
 Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRecord node, meta::LeaseId lease,
                            SameAddress same_address) {
   Draft draft(planning.operation);
+  HANSA_CHECK(require_format(planning, node, draft));
   HANSA_TRY(const auto members, planning.view.nodes());
   std::size_t replaced = 0;
   for (const Member& other : members) {

@@ -89,6 +89,7 @@ std::string encode(const NodeRecord& record) {
   json["role"] = record.role_name();
   json["state"] = record.state_name();
   json["version"] = record.version;
+  if (record.format != first_format) json["format"] = record.format;
   if (record.drained) json["drained"] = true;
   if (!record.settings.empty()) json["settings"] = record.settings;
   return text_of(json);
@@ -111,6 +112,7 @@ Result<NodeRecord> decode_node(std::string_view value) {
     // An older version preserves "drained" as an unknown field even when it reactivates the node.
     record.drained = record.drained && record.state == NodeState::gone;
     fields.take("version", record.version);
+    fields.take("format", record.format);
     fields.take("settings", record.settings);
     return {};
   });

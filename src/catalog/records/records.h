@@ -28,6 +28,8 @@ using TickNumber = std::uint64_t;
 
 // The format that this version writes. Records with a newer format are rejected.
 inline constexpr int record_format = 1;
+// The format of a registry that has no format record (format_record.h).
+inline constexpr std::uint32_t first_format = 1;
 // Maximum bytes of references and annotations stored inline in a manifest record (H15).
 inline constexpr std::size_t max_record_details = 32 * 1024;
 
@@ -222,6 +224,7 @@ struct NodeRecord : RecordBase {
   // True if the node is gone because it was drained. Its disk can rejoin only after the operator undoes the drain.
   bool drained = false;
   std::string version;
+  std::uint32_t format = first_format;  // The newest format of the registry that the node supports.
   // Hashes of the settings that must agree on all members ("accessControl", "retention", ...), used to detect drift.
   std::map<std::string, std::string> settings;
 

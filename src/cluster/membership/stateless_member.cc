@@ -16,7 +16,9 @@ io::Task<Result<void>> StatelessMember::register_node(catalog::SameAddress same_
     return plan_register(planning, ports_.members.self().value(), record, lease, same_address);
   };
   const auto done = co_await ports_.catalog.submit(std::move(plan));
-  refused_ = !done && done.error().code == ErrorCode::denied && done.error().subject == Subject::config;
+  const bool misconfigured = !done && done.error().code == ErrorCode::denied && done.error().subject == Subject::config;
+  const bool lacks_format = !done && done.error().code == ErrorCode::unsupported;
+  refused_ = misconfigured || lacks_format;
   if (done) co_return Result<void>{};
   // A restored store may not know the lease, so the next attempt takes a new one.
   if (!refused_) lease_.reset();

@@ -53,7 +53,7 @@ class StatelessMember {
   void run(io::TaskScope& scope);
   // See OwnRecord::update_settings(). Call it on the executor of the loops.
   void update_settings(const std::map<std::string, std::string>& changes) { record_.update_settings(changes); }
-  // Returns true while the node cannot register again because the other members have another secret.
+  // Returns true while the node cannot register again because of its secret or the format of the registry.
   bool refused() const { return refused_; }
 
  private:

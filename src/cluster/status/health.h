@@ -30,12 +30,13 @@ struct StatusInput {
   catalog::ClusterLayout layout;
   // The revision at which the layout was written.
   catalog::Revision layout_mod = 0;
-  catalog::Revision newest = 0;            // The newest revision known to the reporting node.
-  std::set<std::string> needed_voters;     // Nodes whose etcd voter is needed for a quorum. Empty if unknown.
-  std::vector<std::string> also_degraded;  // Further problems to report, such as those of the metadata store.
-  bool metadata_writable = true;           // False if the metadata store has no quorum or no space.
-  std::uint64_t referenced_blobs = 0;      // Needed only while a member is down.
-  std::string metadata = "{}";             // This and `voters` are JSON objects that status_json() includes.
+  catalog::Revision newest = 0;                  // The newest revision known to the reporting node.
+  std::uint32_t format = catalog::first_format;  // The format of the registry.
+  std::set<std::string> needed_voters;           // Nodes whose etcd voter is needed for a quorum. Empty if unknown.
+  std::vector<std::string> also_degraded;        // Further problems to report, such as those of the metadata store.
+  bool metadata_writable = true;                 // False if the metadata store has no quorum or no space.
+  std::uint64_t referenced_blobs = 0;            // Needed only while a member is down.
+  std::string metadata = "{}";                   // This and `voters` are JSON objects that status_json() includes.
   std::string voters = "{}";
   std::vector<TrafficHistory::Member> history;  // Recent traffic. Empty if traffic is not measured.
   std::vector<std::string> balancing = {};      // The clients whose pulls are not spread over all members.

@@ -5,6 +5,8 @@
 
 #include "cluster/membership/members.h"
 
+#include "catalog/plan/format_plan.h"
+
 namespace hansa::cluster {
 namespace {
 
@@ -53,6 +55,7 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
           {"alive", state.alive},
           {"in_layout", state.in_layout},
           {"version", state.record.version},
+          {"format", state.record.format},
           {"disk_total", state.load.disk_total},
           {"disk_available", state.load.disk_available},
           {"requests", state.load.requests},
@@ -126,6 +129,7 @@ Result<StatusInput> status_input(catalog::Snapshot& view, std::string cluster, s
   input.cluster = std::move(cluster);
   input.self = std::move(self);
   input.newest = view.revision();
+  HANSA_TRY(input.format, catalog::format_of(view));
   HANSA_TRY(auto layout, view.layout());
   if (layout) {
     input.layout = std::move(layout->record);
@@ -156,6 +160,7 @@ std::string status_json(const StatusInput& input) {
                 {"write_copies", input.layout.write_copies},
                 {"revision", input.layout_mod}}},
               {"revision", input.newest},
+              {"format", input.format},
               {"health", to_string(health_of(input))},
               {"under_replicated_blobs", under_replicated_blobs(input)},
               {"degraded", problems_of(input)},

@@ -42,7 +42,8 @@ Result<void> create_record_tables(Connection& connection, std::string_view path)
   HANSA_TRY(const auto format, get_meta(connection, "format"));
   if (format <= database_format) return {};
   return make_error(ErrorCode::unsupported, "the database " + std::string(path) + " has format " +
-                                                std::to_string(format) + " and was written by a newer version");
+                                                std::to_string(format) +
+                                                " and was written by a newer version; upgrade Hansa on this node");
 }
 
 Result<void> check_structure(Connection& connection) {

@@ -53,7 +53,8 @@ class BucketNode final : public NodeBase {
   void describe_metadata(cluster::StatusInput& input) const;
   void describe_stores(cluster::StatusInput& input) const;
   io::Task<Result<std::string>> member_operation(std::string verb, std::string member);
-  io::Task<Result<std::string>> log_operation(std::string verb);
+  io::Task<Result<std::string>> write_checkpoint();
+  io::Task<Result<std::string>> raise_format_with_log();
   io::Task<Result<std::string>> adoption_operation(std::string verb);
 
   std::unique_ptr<io::DirectoryLock> lock_;

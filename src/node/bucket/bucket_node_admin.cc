@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
+#include "catalog/records/format_record.h"
 #include "cluster/status/status.h"
 #include "node/bucket/bucket_node.h"
 #include "node/bucket/descriptor.h"
@@ -121,22 +122,23 @@ io::Task<Result<std::string>> BucketNode::member_operation(std::string verb, std
   co_return error;
 }
 
-io::Task<Result<std::string>> BucketNode::log_operation(std::string verb) {
+io::Task<Result<std::string>> BucketNode::write_checkpoint() {
   if (log_store_ == nullptr) {
     co_return make_error(ErrorCode::unsupported, Subject::request,
                          "this cluster keeps its metadata in etcd and has no commit log");
   }
-  if (verb == "checkpoint") {
-    HANSA_CO_TRY(const std::string name, co_await log_store_->checkpoint());
-    co_return "wrote the checkpoint " + name;
+  HANSA_CO_TRY(const std::string name, co_await log_store_->checkpoint());
+  co_return "wrote the checkpoint " + name;
+}
+
+// With the format in every entry of the log, an older version stops before it appends one.
+io::Task<Result<std::string>> BucketNode::raise_format_with_log() {
+  static_assert(meta::log::newest_format == catalog::newest_format, "a registry has one format number");
+  HANSA_CO_TRY(std::string answer, co_await raise_format());
+  if (log_store_ != nullptr && log_store_->status().format < meta::log::newest_format) {
+    HANSA_CO_CHECK(co_await log_store_->raise_format(meta::log::newest_format));
   }
-  HANSA_CO_CHECK(co_await store_->barrier());
-  const std::string newest = std::to_string(meta::log::newest_format);
-  if (log_store_->status().format >= meta::log::newest_format) {
-    co_return "the commit log already has format " + newest + ", the newest of this version";
-  }
-  HANSA_CO_CHECK(co_await log_store_->raise_format(meta::log::newest_format));
-  co_return "raised the format of the commit log to " + newest + "; older versions of Hansa can no longer start";
+  co_return answer;
 }
 
 io::Task<Result<std::string>> BucketNode::adoption_operation(std::string verb) {
@@ -159,7 +161,8 @@ io::Task<Result<std::string>> BucketNode::cluster_operation(std::string verb, st
     HANSA_CO_CHECK(co_await store_->clear_alarm());
     co_return std::string(log_store_ != nullptr ? "cleared the alarm" : "cleared the alarm on this node");
   }
-  if (verb == "checkpoint" || verb == "raise-format") co_return co_await log_operation(std::move(verb));
+  if (verb == "checkpoint") co_return co_await write_checkpoint();
+  if (verb == "raise-format") co_return co_await raise_format_with_log();
   if (verb == "adopt" || verb == "remove-originals") co_return co_await adoption_operation(std::move(verb));
   if (group_ && (verb == "may-stop" || verb == "forget")) {
     co_return co_await member_operation(std::move(verb), std::move(id));

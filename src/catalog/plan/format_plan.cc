@@ -1,0 +1,51 @@
+#include "catalog/plan/format_plan.h"
+
+#include <string>
+#include <utility>
+
+#include "catalog/plan/addresses.h"
+#include "catalog/plan/plan_parts.h"
+
+namespace hansa::catalog {
+
+Result<std::uint32_t> format_of(Snapshot& view) {
+  HANSA_TRY(const auto stored, view.get(format_key));
+  if (stored == nullptr) return first_format;
+  HANSA_TRY(const FormatRecord record, decode_format(stored->value));
+  return record.number;
+}
+
+Result<void> require_format(const Planning& planning, const NodeRecord& node, Draft& draft) {
+  HANSA_TRY(const std::uint32_t format, format_of(planning.view));
+  HANSA_CHECK(check_format("the metadata", format, node.format));
+  HANSA_TRY(const Revision mod, planning.view.mod_of(format_key));
+  draft.same(std::string(format_key), mod);
+  return {};
+}
+
+Result<Plan> plan_raise_format(const Planning& planning, std::uint32_t format) {
+  HANSA_TRY(const std::uint32_t current, format_of(planning.view));
+  if (current >= format) return Plan{};
+  std::string lacking;
+  HANSA_TRY(const auto nodes, planning.view.nodes());
+  for (const Member& node : nodes) {
+    if (node.record.format >= format || node.record.state == NodeState::gone) continue;
+    lacking += (lacking.empty() ? "" : ", ") + node.id + " (version " + node.record.version + ")";
+  }
+  if (!lacking.empty()) {
+    return make_error(ErrorCode::precondition, "these members do not support format " + std::to_string(format) + ": " +
+                                                   lacking + "; upgrade them, or forget those that are lost");
+  }
+  Draft draft(planning.operation);
+  // Every registration in a cluster writes this guard. Comparing the records would miss a new node.
+  HANSA_TRY(const Revision guard, planning.view.mod_of(address_guard));
+  draft.same(std::string(address_guard), guard);
+  FormatRecord record;
+  record.operation = planning.operation;
+  record.number = format;
+  HANSA_TRY(const Revision mod, planning.view.mod_of(format_key));
+  draft.same(std::string(format_key), mod).put(std::string(format_key), encode(record));
+  return std::move(draft).plan();
+}
+
+}  // namespace hansa::catalog
