@@ -142,6 +142,16 @@ Extensions read_search_and_ui(const Reader& in, Problems& problems) {
   return extensions;
 }
 
+trust::Settings read_trust(const Reader& in, Problems& problems) {
+  if (!in.has("extensions.trust") || !in.flag("extensions.trust.enable")) return {};
+  const trust::Settings settings{.cosign = in.flag("extensions.trust.cosign"),
+                                 .notation = in.flag("extensions.trust.notation")};
+  if (!settings.enabled()) {
+    problems.warn("extensions.trust", R"(verifies nothing; add "cosign": true or "notation": true)");
+  }
+  return settings;
+}
+
 // The server could not tell such a path prefix from a page of the web UI (api/ui/pages.cc).
 void refuse_page_as_prefix(const std::string& external_url, Problems& problems) {
   if (external_url.empty()) return;
@@ -156,6 +166,7 @@ void refuse_page_as_prefix(const std::string& external_url, Problems& problems) 
 
 void read_extensions(const Reader& in, Config& out, Problems& problems) {
   out.extensions = read_search_and_ui(in, problems);
+  out.extensions.trust = read_trust(in, problems);
   if (out.extensions.ui) refuse_page_as_prefix(out.http.external_url, problems);
   if (in.has("extensions.metrics") && in.flag("extensions.metrics.enable")) {
     const std::string path = in.text("extensions.metrics.prometheus.path");

@@ -18,6 +18,7 @@
 #include "http/server/rate_limits.h"
 #include "http/server/server.h"
 #include "io/time.h"
+#include "trust/settings.h"
 
 namespace hansa::config {
 
@@ -46,6 +47,7 @@ struct Http {
 struct Extensions {
   bool search = false;  // Also enables /v2/_zot/ext/mgmt.
   bool ui = false;      // Also enables /v2/_zot/ext/userprefs. Implies `search`.
+  trust::Settings trust = {};
   bool operator==(const Extensions&) const = default;
 };
 

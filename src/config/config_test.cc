@@ -136,7 +136,6 @@ TEST(Config, ErrorsNameTheKeyAndTheRemedy) {
       {with(R"(,"log":{"level":"loud"})"), {"log.level", "loud"}},
       {with(R"(,"extensions":{"metrics":{"prometheus":{"path":"/v2/x"}}})"), {"prometheus.path", "/v2/x"}},
       {with(R"(,"extensions":{"metrics":{"prometheus":{"path":"/a/../b"}}})"), {"prometheus.path"}},
-      {with(R"(,"extensions":{"trust":{}})"), {"extensions.trust: not implemented yet", "\"enable\": false"}},
       {with(R"(,"extensions":{"search":{"cve":{}}})"), {"extensions.search.cve: not implemented yet"}},
       {with(R"(,"extensions":{"ui":{}})"), {"extensions.ui: needs the search extension"}},
       {with(R"(,"cluster":{"members":["a:1"]})"), {"cluster.hashKey", "missing"}},
