@@ -18,14 +18,14 @@ std::string_view to_string(Status status) {
 
 const SignatureVerdict* Verdict::find_trusted(const std::vector<std::string>& keys) const {
   const auto found = std::ranges::find_if(signatures, [&keys](const SignatureVerdict& signature) {
-    return signature.status == Status::trusted && (keys.empty() || std::ranges::contains(keys, signature.key_name) ||
-                                                   std::ranges::contains(keys, signature.key_id));
+    const auto names_it = [&](const std::string& key) { return key == signature.key_name || key == signature.key_id; };
+    return signature.status == Status::trusted && (keys.empty() || std::ranges::any_of(keys, names_it));
   });
   return found == signatures.end() ? nullptr : &*found;
 }
 
 bool Verdict::is_pending() const {
-  return std::ranges::contains(signatures, Status::pending, &SignatureVerdict::status);
+  return std::ranges::count(signatures, Status::pending, &SignatureVerdict::status) > 0;
 }
 
 std::string Verdict::explain(const std::vector<std::string>& keys) const {
