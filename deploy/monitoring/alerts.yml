@@ -1,0 +1,166 @@
+# Prometheus alert rules for Hansa. The name of the scrape job must contain "hansa". Rules for a feature that is not in
+# use never fire. docs/how-to/monitor-and-troubleshoot.md explains how to install them.
+groups:
+  - name: hansa-availability
+    rules:
+      - alert: HansaNodeUnreachable
+        expr: up{job=~".*hansa.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Prometheus cannot scrape {{ $labels.instance }}.'
+          runbook_url: docs/how-to/runbook.md#hansanodeunreachable
+      - alert: HansaUnavailable
+        expr: count by (namespace, job) (up{job=~".*hansa.*"}) unless on (namespace, job) (hansa_ready == 1)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'No node of {{ $labels.job }} is ready.'
+          runbook_url: docs/how-to/runbook.md#hansaunavailable
+      - alert: HansaNodeNotReady
+        expr: hansa_ready == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} runs but is not ready.'
+          runbook_url: docs/how-to/runbook.md#hansanodenotready
+      - alert: HansaServerErrors
+        expr: |-
+          sum by (namespace, job) (rate(zot_http_requests_total{job=~".*hansa.*", code=~"5.."}[5m]))
+            / sum by (namespace, job) (rate(zot_http_requests_total{job=~".*hansa.*"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: 'More than 5% of the requests to {{ $labels.job }} fail.'
+          runbook_url: docs/how-to/runbook.md#hansaservererrors
+      - alert: HansaClientsRefused
+        expr: rate(hansa_connections_refused_total[5m]) + rate(hansa_uploads_refused_total[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} refuses connections or uploads because of its limits.'
+          runbook_url: docs/how-to/runbook.md#hansaclientsrefused
+      - alert: HansaCertificateExpiring
+        expr: hansa_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate "{{ $labels.certificate }}" of {{ $labels.instance }} expires within two weeks.'
+          runbook_url: docs/how-to/runbook.md#hansacertificateexpiring
+  - name: hansa-storage
+    rules:
+      - alert: HansaDiskLow
+        expr: hansa_disk_available_bytes / hansa_disk_total_bytes < 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Less than 10% of the disk of {{ $labels.instance }} is free.'
+          runbook_url: docs/how-to/runbook.md#hansadisklow
+      - alert: HansaDiskFillingUp
+        expr: |-
+          predict_linear(hansa_disk_available_bytes[1h], 4 * 3600) < 0
+            and hansa_disk_available_bytes / hansa_disk_total_bytes < 0.2
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} will be full within four hours.'
+          runbook_url: docs/how-to/runbook.md#hansadiskfillingup
+      - alert: HansaCorruptBlobs
+        expr: increase(hansa_corrupt_blobs_total[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has found corrupt blobs.'
+          runbook_url: docs/how-to/runbook.md#hansacorruptblobs
+      - alert: HansaBlobsMissing
+        expr: |-
+          hansa_watermark_exceptions > 0
+            or (hansa_missing_blobs > 0 unless on (namespace, job, instance) hansa_watermark_exceptions)
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} lacks blobs that no other node can supply.'
+          runbook_url: docs/how-to/runbook.md#hansablobsmissing
+  - name: hansa-cluster
+    rules:
+      - alert: HansaClusterDown
+        expr: max by (namespace, job) (hansa_down) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A node of {{ $labels.job }} cannot accept pushes.'
+          runbook_url: docs/how-to/runbook.md#hansaclusterdown
+      - alert: HansaClusterDegraded
+        expr: max by (namespace, job) (hansa_degraded) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has been degraded for half an hour.'
+          runbook_url: docs/how-to/runbook.md#hansaclusterdegraded
+      - alert: HansaMemberDown
+        expr: max by (namespace, job) (hansa_members - hansa_members_alive) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A member of {{ $labels.job }} does not respond to the others.'
+          runbook_url: docs/how-to/runbook.md#hansamemberdown
+      - alert: HansaVoterDown
+        expr: max by (namespace, job) (hansa_voters - hansa_voters_responding) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A voter of the managed etcd of {{ $labels.job }} does not respond.'
+          runbook_url: docs/how-to/runbook.md#hansavoterdown
+      - alert: HansaReplicationStalled
+        expr: hansa_missing_bytes > 0 and increase(hansa_backfilled_bytes_total[15m]) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} lacks blobs and is not fetching any.'
+          runbook_url: docs/how-to/runbook.md#hansareplicationstalled
+      - alert: HansaMetadataUnreachable
+        expr: hansa_metadata_reachable == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot reach the metadata store.'
+          runbook_url: docs/how-to/runbook.md#hansametadataunreachable
+      - alert: HansaMetadataAlarm
+        expr: hansa_metadata_alarm == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has found that the metadata was rolled back or is corrupt.'
+          runbook_url: docs/how-to/runbook.md#hansametadataalarm
+      - alert: HansaMetadataNearlyFull
+        expr: max by (namespace, job) (hansa_metadata_size_bytes) > 0.7 * 2 * 1024 ^ 3
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The etcd of {{ $labels.job }} has reached 70% of its default quota of 2 GiB.'
+          runbook_url: docs/how-to/runbook.md#hansametadatanearlyfull
+      - alert: HansaBucketErrors
+        expr: |-
+          sum by (namespace, job, store) (rate(hansa_bucket_requests_total{outcome="error"}[5m]))
+            / sum by (namespace, job, store) (rate(hansa_bucket_requests_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'More than 5% of the requests of {{ $labels.job }} to the store "{{ $labels.store }}" fail.'
+          runbook_url: docs/how-to/runbook.md#hansabucketerrors
+  - name: hansa-features
+    rules:
+      - alert: HansaUpstreamFailing
+        expr: sum by (namespace, job, upstream) (rate(hansa_mirror_upstream_failures_total[10m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The upstream {{ $labels.upstream }} of {{ $labels.job }} keeps failing.'
+          runbook_url: docs/how-to/runbook.md#hansaupstreamfailing
+      - alert: HansaSearchIndexNotReady
+        expr: hansa_search_index_ready == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The search index of {{ $labels.instance }} is not ready.'
+          runbook_url: docs/how-to/runbook.md#hansasearchindexnotready

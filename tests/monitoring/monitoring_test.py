@@ -1,0 +1,104 @@
+"""Tests the alert rules, the runbook and the dashboard of deploy/monitoring with a real Prometheus."""
+import contextlib
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import urllib.parse
+
+import pytest
+import yaml
+
+import cluster_testing as ct
+import hansa_testing as ht
+import mirror_testing as mt
+
+ALERTS = ht.ROOT / 'deploy/monitoring/alerts.yml'
+CASES = pathlib.Path(__file__).with_name('alerts_test.yml')
+RULES = [rule for group in yaml.safe_load(ALERTS.read_text())['groups'] for rule in group['rules']]
+DASHBOARD = json.loads((ht.ROOT / 'deploy/monitoring/dashboard.json').read_text())
+QUERIES = [target['expr'] for panel in DASHBOARD['panels'] for target in panel.get('targets', [])]
+# The values that Grafana would substitute.
+VARIABLES = {'$namespace': '.*', '$job': 'hansa', '$instance': '.*', '$__rate_interval': '5m'}
+
+
+def require_prometheus():
+    if not shutil.which('promtool'):
+        ht.missing_tool('prometheus is not installed')
+
+
+class Alerts(ht.TestCase):
+    def test_promtool_sees_each_alert_fire_and_stay_silent(self):
+        require_prometheus()
+        ht.run('promtool', 'test', 'rules', CASES)
+        checks = {(check['alertname'], 'exp_alerts' in check)
+                  for case in yaml.safe_load(CASES.read_text())['tests'] for check in case['alert_rule_test']}
+        self.assertEqual(checks, {(rule['alert'], fires) for rule in RULES for fires in (True, False)})
+
+    def test_each_alert_links_to_its_entry_in_the_runbook(self):
+        page = 'docs/how-to/runbook.md'
+        self.assertEqual(re.findall(r'^## (\w+)$', (ht.ROOT / page).read_text(), re.M), [rule['alert'] for rule in RULES])
+        for rule in RULES:
+            self.assertEqual(rule['annotations']['runbook_url'], f'{page}#{rule["alert"].lower()}')
+
+
+class Prometheus:
+    """A Prometheus server that scrapes `urls` and evaluates the alerts."""
+
+    def __init__(self, stack, directory, urls):
+        targets = [urllib.parse.urlsplit(url).netloc for url in urls]
+        (directory / 'prometheus.yml').write_text(json.dumps({
+            'global': {'scrape_interval': '1s', 'evaluation_interval': '2s'}, 'rule_files': [str(ALERTS)],
+            'scrape_configs': [{'job_name': 'hansa', 'static_configs': [{'targets': targets}]}]}))
+        address = f'127.0.0.1:{ht.free_port()}'
+        process = subprocess.Popen(['prometheus', '--config.file=prometheus.yml', '--storage.tsdb.path=prometheus',
+                                    f'--web.listen-address={address}', '--log.level=error'], cwd=directory)
+        stack.callback(process.wait)
+        stack.callback(process.kill)
+        self.url = f'http://{address}'
+
+    def query(self, expression):
+        """Returns the series of an instant query, or None while the server starts."""
+        for name, value in VARIABLES.items():
+            expression = expression.replace(name, value)
+        try:
+            response = mt.get(self.url, '/api/v1/query?' + urllib.parse.urlencode({'query': expression}))
+        except ConnectionError:
+            return None
+        if response.status == 503:
+            return None
+        assert response.status == 200, f'{expression}: {response.body}'
+        return json.loads(response.body)['data']['result']
+
+
+@pytest.mark.slow
+class RealMetrics(ht.TestCase):
+    def test_every_metric_of_the_dashboard_and_the_alerts_exists(self):
+        """A disk cluster and a node on a bucket, with all features between them, export every metric."""
+        require_prometheus()
+        stack = self.enterContext(contextlib.ExitStack())
+        disks = mt.Deployment(stack, self.directory / 'disks', 'disks', nodes=1)
+        features = mt.sync_config({'urls': [disks.urls[0]], 'onDemand': True, 'tlsVerify': False})
+        ht.merge(features, {'extensions': {'search': {'enable': True}}})
+        bucket = mt.Deployment(stack, self.directory / 'bucket', 'bucket', features, nodes=1)
+        ct.Node(disks.urls[0], mt.SECONDS).push_image('app', 'v1')
+        mt.pull(bucket.urls[0], 'app', 'v1')
+        prometheus = Prometheus(stack, self.directory, disks.urls + bucket.urls)
+
+        expressions = QUERIES + [rule['expr'] for rule in RULES]
+        missing = {name for text in expressions for name in re.findall(r'\b(?:hansa|zot)_\w+', text)}
+
+        def all_scraped():
+            missing.difference_update([name for name in missing if prometheus.query(name)])
+            return not missing
+        self.assertTrue(ct.tool.wait_until(all_scraped, mt.SECONDS), f'no node exports {sorted(missing)}')
+
+        # A misspelled label would make a sum lose its groups without an error.
+        for text in expressions:
+            prometheus.query(text)
+            for labels, name in re.findall(r'by \(([\w, ]+)\) \((?:\w+\()*((?:hansa|zot)_\w+)', text):
+                found = {label for series in prometheus.query(name) for label in series['metric']}
+                self.assertLessEqual(set(labels.split(', ')) - {'namespace'}, found, text)
+        health = prometheus.query(DASHBOARD['panels'][1]['targets'][0]['expr'])
+        self.assertEqual(len(health), 1)
