@@ -208,14 +208,6 @@ io::Task<std::string> answer_gc(std::string arguments, AdminServices& services) 
   return answer_gc_undo(std::move(repository), services);
 }
 
-io::Task<std::string> answer_backup(std::string directory, AdminServices& services) {
-  services.log.info("received an admin command", {{"command", "backup " + directory}});
-  const auto blobs = co_await services.node.back_up(directory);
-  if (!blobs) co_return "error " + blobs.error().message + "\n";
-  co_return "answer " + directory + " contains a metadata snapshot and hard links to " + std::to_string(*blobs) +
-      " blobs; copy the directory to another machine, then delete it\n";
-}
-
 io::Task<std::string> answer_cluster(std::string arguments, AdminServices& services) {
   const std::size_t space = arguments.find(' ');
   std::string verb = arguments.substr(0, space);
@@ -256,7 +248,6 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
   constexpr std::string_view cluster_prefix = "cluster ";
   constexpr std::string_view gc_prefix = "gc ";
   constexpr std::string_view scrub_prefix = "scrub ";
-  constexpr std::string_view backup_prefix = "backup ";
   constexpr std::string_view auth_prefix = "auth ";
   const Descriptor socket(connection);
   set_timeouts(socket.get());
@@ -274,8 +265,6 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
   } else if (command.starts_with(auth_prefix)) {
     const accounts::Management management(services.node.accounts(), auth::Audit(services.audit));
     answer = co_await answer_auth(management, command.substr(auth_prefix.size()));
-  } else if (command.starts_with(backup_prefix)) {
-    answer = co_await answer_backup(command.substr(backup_prefix.size()), services);
   } else if (command.starts_with(cluster_prefix)) {
     answer = co_await answer_cluster(command.substr(cluster_prefix.size()), services);
   }

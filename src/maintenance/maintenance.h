@@ -71,7 +71,6 @@ class Maintenance {
   void run(io::TaskScope& scope);
 
   GcClock& gc_clock() { return gc_clock_; }
-  CollectionLock& collection_lock() { return collection_lock_; }
   GarbageCollector& collector() { return collector_; }
   RetentionEnforcer& retention() { return retention_; }
   GcRestore& gc_restore() { return gc_restore_; }

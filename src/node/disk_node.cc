@@ -5,7 +5,6 @@
 #include "catalog/plan/format_plan.h"
 #include "catalog/records/bucket_cluster_record.h"
 #include "io/wait.h"
-#include "node/backup.h"
 #include "node/view_exchange.h"
 #include "registry/plane/local_disk.h"
 
@@ -216,6 +215,7 @@ void DiskNode::start_maintenance() {
   // In a cluster, other members advance the GC clock while this one is down.
   if (!cluster_) options.measured = std::chrono::milliseconds(identity_.measured_ms);
   maintenance_ = std::make_unique<maintenance::Maintenance>(std::move(ports), std::move(options));
+  if (options_.restoring) return;
   maintenance_->run(scope_);
   counters_->run(scope_);
   if (cluster_) cluster_->run(scope_);
@@ -261,6 +261,7 @@ io::Task<Result<void>> DiskNode::open() {
   };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
   HANSA_CO_CHECK(co_await await_metadata());
+  HANSA_CO_CHECK(check_no_restore());
   HANSA_CO_CHECK(co_await register_node());
   auto open_stores = [this] { return open_blobs(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
@@ -303,12 +304,6 @@ io::Task<void> DiskNode::stop() {
   etcd_store_.reset();
   co_await close_search();
   directory_.unlock();
-}
-
-io::Task<Result<std::uint64_t>> DiskNode::back_up(std::string directory) {
-  BackupParts parts{
-      ports_.disk, ports_.log, options_.root, identity_, sqlite_store_.get(), *blobs_, maintenance_->collection_lock()};
-  co_return co_await node::back_up(parts, std::move(directory));
 }
 
 io::Task<Result<std::string>> DiskNode::cluster_operation(std::string verb, std::string id) {

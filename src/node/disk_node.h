@@ -31,7 +31,6 @@ class DiskNode final : public NodeBase {
   io::Task<void> stop() override;
   std::string secret() const override { return options_.cluster ? options_.cluster->secret : identity_.secret; }
   bool ready() const override { return running_ && (!cluster_ || cluster_->wants_clients()); }
-  io::Task<Result<std::uint64_t>> back_up(std::string directory) override;
   meta::MetadataStore& metadata() override { return store(); }
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
     if (etcd_store_) etcd_store_->set_endpoints(std::move(endpoints));

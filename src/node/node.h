@@ -204,6 +204,8 @@ struct Options {
   // Called if `root` was replaced by another directory, which any access by path could damage. The server exits here
   // without a clean shutdown. It runs on a pool thread, possibly several times. If null, the node only stops sweeping.
   std::function<void()> displaced = nullptr;
+  // The node serves `hansa restore`. It accepts the catalog of an unfinished restore and runs no background jobs.
+  bool restoring = false;
   bool search = false;  // Keeps a search index in <root>/search.db.
   std::optional<ClusterOptions> cluster;
   std::optional<BucketOptions> bucket;
@@ -279,9 +281,6 @@ class Node {
   // after each blob. Fails with ErrorCode::conflict if a scrub is already running.
   virtual io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,
                                                     std::uint64_t rate) = 0;
-  // Backs up a single node to a new directory on the same file system (node/backup.h), and returns the number of blobs.
-  // Not supported on cluster members.
-  virtual io::Task<Result<std::uint64_t>> back_up(std::string directory) = 0;
   // Returns the status of the cluster as JSON (cluster/status/status.h). A single node reports itself as the only
   // member.
   virtual io::Task<Result<std::string>> cluster_status() = 0;

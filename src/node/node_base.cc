@@ -4,6 +4,7 @@
 
 #include "base/version.h"
 #include "catalog/plan/format_plan.h"
+#include "catalog/records/backup_records.h"
 #include "cluster/status/status.h"
 #include "io/wait.h"
 
@@ -71,6 +72,13 @@ Result<void> NodeBase::check_metadata_format() {
   HANSA_TRY(auto view, catalog_->snapshot());
   HANSA_TRY(const std::uint32_t format, catalog::format_of(view));
   return catalog::check_format("the metadata", format);
+}
+
+Result<void> NodeBase::check_no_restore() {
+  HANSA_TRY(auto view, catalog_->snapshot());
+  HANSA_TRY(const auto restore, view.mod_of(catalog::restore_key));
+  if (restore != 0 && !options_.restoring) return catalog::unfinished_restore();
+  return {};
 }
 
 io::Task<Result<std::string>> NodeBase::raise_format() {

@@ -73,6 +73,8 @@ class NodeBase : public Node {
   io::Task<Result<void>> open_catalog(meta::ReplicatedStore& store);
   // Fails with ErrorCode::unsupported if this version lacks the format of the catalog.
   Result<void> check_metadata_format();
+  // Fails with ErrorCode::precondition if the catalog is that of an unfinished restore, unless Options::restoring.
+  Result<void> check_no_restore();
   // Raises the format of the catalog to the newest of this version, and returns the answer for the operator.
   io::Task<Result<std::string>> raise_format();
   // Creates the pull counters, the registry on plane_, the accounts and the mirror. `boot` identifies this run of node

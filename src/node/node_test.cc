@@ -233,10 +233,10 @@ TEST(NodeTest, RestoringBackupOverRunningNodeIsDetected) {
   options.displaced = [&displaced_calls] { ++displaced_calls; };
   Fixture fixture(options);
   fixture.push_image("team/app", "v1", {"one"});
-  ASSERT_TRUE(fixture.run(fixture.node->back_up("/copy")));
+  ASSERT_TRUE(fixture.disk.open("/copy.db", io::OpenMode::create));
   fixture.collect();
   EXPECT_EQ(displaced_calls, 0);
-  ASSERT_TRUE(fixture.disk.rename("/copy/hansa.db", "/data/hansa.db"));
+  ASSERT_TRUE(fixture.disk.rename("/copy.db", "/data/hansa.db"));
   fixture.run_for(std::chrono::seconds(10));
   EXPECT_GT(displaced_calls, 0);
 }

@@ -56,9 +56,6 @@ class DiskBlobStore : public BlobStore, public BlobMaintenance {
   static Result<std::unique_ptr<DiskBlobStore>> open(io::Disk& disk, io::Clock& clock, io::Random& random, Logger& log,
                                                      DiskStoreOptions options);
   using BlobStore::open;
-  // Durably hard-links every blob and its checksums into a store below `root`, and returns the number of blobs. Blobs
-  // that are added or removed during the call may or may not be included.
-  virtual io::Task<Result<std::uint64_t>> link_all(std::string root) = 0;
   // Declares that every file has been scrubbed since startup, which ends DiskStoreOptions::unchecked.
   virtual void mark_all_verified() = 0;
 };

@@ -1,6 +1,6 @@
 // The implementation of DiskBlobStore, private to this directory. It is split into disk_store.cc (request paths),
 // install.cc (durable renames and quarantine), damage.cc (corruption and read errors), maintenance.cc (listing, sweep
-// and trash), adopt.cc (imports) and link_all.cc (backups).
+// and trash) and adopt.cc (imports).
 #pragma once
 
 #include <array>
@@ -66,7 +66,6 @@ class Store final : public DiskBlobStore {
   io::Task<Result<std::size_t>> empty_trash() override;
   io::Task<Result<std::size_t>> restore_trash() override;
   io::Task<Result<void>> scrub(oci::Digest digest) override;
-  io::Task<Result<std::uint64_t>> link_all(std::string root) override;
   void mark_all_verified() override;
 
   // Blocking operations for BlobReader.
@@ -84,7 +83,6 @@ class Store final : public DiskBlobStore {
 
  private:
   // Returns the number of blobs linked.
-  Result<std::uint64_t> link_directory(const std::string& from, const std::string& to);
   // The result of hashing a whole file.
   struct Hashed {
     // True if the content matches the digest.

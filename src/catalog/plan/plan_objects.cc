@@ -5,6 +5,7 @@
 
 #include "base/mutant.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/records/backup_records.h"
 
 namespace hansa::catalog {
 namespace {
@@ -151,6 +152,8 @@ Result<Plan> plan_mark_verified(const Planning& planning, const ObjectId& id, st
 
 Result<Plan> plan_trash_objects(const Planning& planning, const std::vector<ObjectId>& objects,
                                 const std::optional<TaskLeadership>& task) {
+  HANSA_TRY(const bool backing_up, backup_is_running(planning.view));
+  if (backing_up) return Plan{};
   Draft draft(planning.operation);
   for (const ObjectId& id : objects | std::views::take(max_sweep_records)) {
     HANSA_TRY(const auto entry, object_with_key(planning, id));

@@ -27,7 +27,8 @@ Result<Plan> plan_mark_verified(const Planning& planning, const ObjectId& id, st
 
 // ---- the sweeper ------------------------------------------------------------------------------------------------
 
-// Moves those of the first max_sweep_records objects to the trash whose digest no repository references.
+// Moves those of the first max_sweep_records objects to the trash whose digest no repository references. The plan is
+// empty while a backup runs.
 Result<Plan> plan_trash_objects(const Planning& planning, const std::vector<ObjectId>& objects,
                                 const std::optional<TaskLeadership>& task);
 // Records that the objects of the first max_sweep_records entries were deleted. Removes a record instead if no commit

@@ -14,7 +14,7 @@ io::Task<Result<std::unique_ptr<TryLock>>> CollectionLock::acquire() {
 }
 
 Error CollectionLock::busy_error() {
-  return make_error(ErrorCode::conflict, "a garbage collection or a backup is in progress; wait for it to finish");
+  return make_error(ErrorCode::conflict, "a garbage collection is in progress; wait for it to finish");
 }
 
 }  // namespace hansa::maintenance

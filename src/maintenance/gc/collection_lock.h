@@ -1,4 +1,4 @@
-// CollectionLock ensures that at most one collection cycle, dry run, GC restore or backup runs on this node.
+// CollectionLock ensures that at most one collection cycle, dry run or GC restore runs on this node.
 //
 // Thread safety: all methods may be called from any executor.
 #pragma once

@@ -39,7 +39,7 @@ io::Task<void> GarbageCollector::run(std::string store) {
     auto done = co_await run_periodic_cycle(store);
     if (done) continue;
     if (done.error().code == ErrorCode::cancelled) co_return;
-    // Retry soon, so that a daily backup which coincides with the daily cycle does not prevent collection forever.
+    // Retry soon, so that a daily dry run which coincides with the daily cycle does not prevent collection forever.
     if (done.error().code == ErrorCode::conflict) wait = std::min(settings.interval, busy_retry_delay);
     deps_.log.warn("failed to finish a garbage collection cycle; the next cycle will continue the work",
                    {{"error", done.error().message}});

@@ -20,9 +20,9 @@ std::string format_rule_duration(io::Duration duration) {
   return std::to_string(minutes / minutes_of_hour) + "h";
 }
 
-// Orders newest first: by the GC clock, then by revision within a tick, and then by name to keep ties stable.
+// Orders newest first: by the GC clock, then by revision or rank, and then by name to keep ties stable.
 bool pushed_later(const Candidate& a, const Candidate& b) {
-  return std::tuple(a.pushed_ago, b.mod, a.name) < std::tuple(b.pushed_ago, a.mod, b.name);
+  return std::tuple(a.pushed_ago, b.mod, b.rank, a.name) < std::tuple(b.pushed_ago, a.mod, a.rank, b.name);
 }
 
 bool pulled_later(const Candidate& a, const Candidate& b) {

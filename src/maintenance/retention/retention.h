@@ -86,6 +86,7 @@ struct Candidate {
   bool pulls_known = true;     // False if it was never pulled but is within `pull_history_warmup`.
   catalog::Revision mod = 0;   // The revision of the push.
   bool is_child = false;       // True for a child of a deleted index, which count rules ignore.
+  std::uint64_t rank = 0;      // See catalog::restored_rank().
 };
 
 struct Decision {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "catalog/records/backup_records.h"
 #include "maintenance/stats/counters.h"
 #include "oci/import_tag.h"
 
@@ -72,6 +73,7 @@ class TagScan {
       return add_referrer_tag(view, std::move(entry), *subject, ago);
     if (policy_.keep_tags.empty() || entry.tag == oci::import_tag(entry.record.digest)) return {};
     Candidate candidate{.name = entry.tag.text(), .pushed_ago = ago, .pulled_ago = {}, .pulled_ms = 0, .mod = pushed};
+    candidate.rank = catalog::restored_rank(entry.record);
     // Many clients resolve a tag with HEAD and then pull by digest.
     pulls_.apply_to(times_, {":" + entry.tag.text(), entry.record.digest.text()}, candidate);
     candidates_.push_back(std::move(candidate));
@@ -164,7 +166,8 @@ Result<std::set<oci::Digest>> kept_untagged(catalog::Catalog& catalog, const oci
                           .pulled_ago = {},
                           .pulled_ms = 0,
                           .mod = pushed,
-                          .is_child = is_child};
+                          .is_child = is_child,
+                          .rank = catalog::restored_rank(state->record)};
       pulls.apply_to(times, {candidate.name}, candidate);
       candidates.push_back(std::move(candidate));
       digests.push_back(item.digest);

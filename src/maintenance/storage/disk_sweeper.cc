@@ -3,12 +3,20 @@
 #include <algorithm>
 #include <optional>
 
+#include "catalog/records/backup_records.h"
 #include "io/wait.h"
 
 namespace hansa::maintenance {
 namespace {
 
 constexpr std::size_t blob_page = 500;  // Files that are listed at a time.
+
+// A running backup may have read the metadata while the blob was still referenced.
+Result<bool> is_file_needed(catalog::Snapshot& view, const oci::Digest& digest) {
+  HANSA_TRY(const bool referenced, view.is_referenced(digest));
+  if (referenced) return true;
+  return catalog::backup_is_running(view);
+}
 
 }  // namespace
 
@@ -52,8 +60,8 @@ io::Task<Result<void>> DiskSweeper::sweep_page(std::vector<blob::StoredBlob> pag
   std::function<bool(const oci::Digest&)> still_unreferenced = [this](const oci::Digest& digest) {
     auto view = deps_.catalog.snapshot();
     if (!view) return false;
-    const auto referenced = view->is_referenced(digest);
-    return referenced && !*referenced;
+    const auto needed = is_file_needed(*view, digest);
+    return needed && !*needed;
   };
   HANSA_CO_TRY(const std::size_t swept, co_await deps_.blobs.sweep(candidates, std::move(still_unreferenced)));
   swept_blobs_ += swept;
@@ -65,8 +73,8 @@ Result<std::vector<oci::Digest>> DiskSweeper::find_unreferenced(const std::vecto
   HANSA_TRY(auto view, deps_.catalog.snapshot());
   std::vector<oci::Digest> unreferenced;
   for (const auto& entry : page) {
-    HANSA_TRY(const bool referenced, view.is_referenced(entry.digest));
-    if (!referenced) unreferenced.push_back(entry.digest);
+    HANSA_TRY(const bool needed, is_file_needed(view, entry.digest));
+    if (!needed) unreferenced.push_back(entry.digest);
   }
   return unreferenced;
 }

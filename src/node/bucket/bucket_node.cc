@@ -121,6 +121,7 @@ io::Task<Result<void>> BucketNode::open() {
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
   set_activity(log_store_ != nullptr ? "loading the metadata from the commit log" : "loading the metadata from etcd");
   HANSA_CO_CHECK(co_await open_catalog(*store_));
+  HANSA_CO_CHECK(check_no_restore());
   HANSA_CO_CHECK(co_await open_cluster());
   co_await open_storage();
   std::optional<registry::ClusterDependencies> cluster;
@@ -129,6 +130,7 @@ io::Task<Result<void>> BucketNode::open() {
   start_mirror();
   set_activity("registering with the cluster");
   if (group_) HANSA_CO_CHECK(co_await group_->join(*registry_, peer_verbs(), scope_));
+  HANSA_CO_CHECK(check_no_restore());  // A restore may have begun before this node registered.
   HANSA_CO_CHECK(co_await adoption::adopt_at_start(adoption_ports()));
   create_maintenance();
   if (group_) {

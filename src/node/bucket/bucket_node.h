@@ -28,7 +28,6 @@ class BucketNode final : public NodeBase {
   std::string secret() const override { return secret_; }
   // An outage of the bucket does not end readiness. It affects all nodes alike, and they still serve cached pulls.
   bool ready() const override { return running_ && (!group_ || group_->wants_clients()); }
-  io::Task<Result<std::uint64_t>> back_up(std::string directory) override;
   meta::MetadataStore& metadata() override { return *store_; }
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
     if (etcd_store_ != nullptr) etcd_store_->set_endpoints(std::move(endpoints));

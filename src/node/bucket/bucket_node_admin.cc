@@ -21,10 +21,6 @@ Error not_on_a_bucket(std::string_view advice) {
                     "this command does not apply to nodes on a bucket: " + std::string(advice));
 }
 
-constexpr std::string_view backup_advice =
-    "their disks hold only caches. Back up the bucket. With a commit log, run `hansa cluster checkpoint` first; with "
-    "etcd, take a snapshot of etcd first";
-
 }  // namespace
 
 void BucketNode::add_status(Status& status) {
@@ -97,10 +93,6 @@ Result<cluster::StatusInput> BucketNode::collect_status() {
   return input;
 }
 
-io::Task<Result<std::uint64_t>> BucketNode::back_up(std::string) {
-  co_return not_on_a_bucket(backup_advice);
-}
-
 io::Task<Result<std::string>> BucketNode::member_operation(std::string verb, std::string member) {
   // Stopping a node is safe during an outage too, so may-stop can use the view as it is.
   const auto passed = co_await catalog_->barrier();
@@ -171,7 +163,7 @@ io::Task<Result<std::string>> BucketNode::cluster_operation(std::string verb, st
     co_return not_on_a_bucket("they store no data. Stop a node with SIGTERM, and it leaves the cluster by itself");
   }
   if (verb == "token") co_return not_on_a_bucket("start the new node with the same configuration, and it joins");
-  if (verb == "backup") co_return not_on_a_bucket(backup_advice);
+  if (verb == "backup") co_return not_on_a_bucket("use `hansa backup`");
   co_return make_error(ErrorCode::unsupported, Subject::request, "unknown cluster operation \"" + verb + "\"");
 }
 
