@@ -38,6 +38,7 @@ struct Ports {
   // Returns true if the current access policy lets anonymous callers read the repository. The blobs of such a
   // repository are not downloaded again for another one. Null stands for false. Must be thread-safe.
   std::function<bool(const oci::RepositoryName&)> is_public = nullptr;
+  const registry::Hooks* hooks = nullptr;  // May be null.
 };
 
 struct Options {

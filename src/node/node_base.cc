@@ -148,7 +148,8 @@ void NodeBase::open_mirror(const std::string& id, const std::optional<registry::
                                  .log = ports_.log,
                                  .cluster = cluster,
                                  .pulls = counters_.get(),
-                                 .is_public = options_.mirror->is_public},
+                                 .is_public = options_.mirror->is_public,
+                                 .hooks = &hooks_},
                                 {.secret = secret()});
   mirror_->set_upstreams(std::exchange(options_.mirror->upstreams, {}));
   periodic_ =

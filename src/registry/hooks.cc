@@ -37,6 +37,11 @@ io::Task<Result<Amendment>> Hooks::ask_all(Ask ask) const {
   });
 }
 
+Amendment Hooks::before_mirroring(MirroredWrite write) const {
+  MirrorHook* hook = mirror_;
+  return hook != nullptr ? hook->before_mirroring(std::move(write)) : Amendment();
+}
+
 PullHook* Hooks::pull_hook(const oci::RepositoryName& repository) const {
   PullHook* hook = pull_;
   return hook != nullptr && hook->applies_to(repository) ? hook : nullptr;

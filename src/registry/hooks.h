@@ -1,6 +1,6 @@
-// Hooks let features outside the registry participate in manifest pushes, deletions and pulls. They see the calls of the
-// Registry interface, after the permission check. The mirror, retention and garbage collection commit their changes
-// themselves.
+// Hooks let features outside the registry participate in manifest pushes, deletions and pulls. Write and pull hooks see
+// the calls of the Registry interface, after the permission check. The mirror has a hook of its own. Retention and
+// garbage collection have none.
 //
 // Thread safety: all methods are thread-safe, and hooks are called on any executor. A hook must stay valid until the
 // node has stopped.
@@ -57,6 +57,22 @@ class WriteHook {
   virtual io::Task<Result<Amendment>> before_deletion(ManifestDeletion deletion) = 0;
 };
 
+// A manifest that the mirror stores, or to which it sets a tag.
+struct MirroredWrite {
+  oci::RepositoryName repository;
+  oci::Digest digest;
+  // Both are null if the repository must already have the manifest.
+  std::shared_ptr<const oci::Manifest> manifest = nullptr;
+  std::shared_ptr<const std::string> body = nullptr;
+};
+
+class MirrorHook {
+ public:
+  virtual ~MirrorHook() = default;
+  // The amendment also sees the plans that only record an incomplete manifest.
+  virtual Amendment before_mirroring(MirroredWrite write) = 0;
+};
+
 class PullHook {
  public:
   virtual ~PullHook() = default;
@@ -71,10 +87,12 @@ class Hooks {
   // Write hooks run in the order in which they were added.
   void add(WriteHook& hook);
   void set(PullHook& hook) { pull_ = &hook; }
+  void set(MirrorHook& hook) { mirror_ = &hook; }
 
   // These ask all write hooks and combine their amendments.
   io::Task<Result<Amendment>> before_push(ManifestWrite write) const;
   io::Task<Result<Amendment>> before_deletion(ManifestDeletion deletion) const;
+  Amendment before_mirroring(MirroredWrite write) const;
   // Returns null if no hook applies to pulls from `repository`.
   PullHook* pull_hook(const oci::RepositoryName& repository) const;
 
@@ -85,6 +103,7 @@ class Hooks {
   mutable Mutex mutex_;
   std::vector<WriteHook*> writes_ HANSA_GUARDED_BY(mutex_);
   std::atomic<PullHook*> pull_ = nullptr;
+  std::atomic<MirrorHook*> mirror_ = nullptr;
 };
 
 // Returns a planner that applies `amendment`, which may be empty, to the plans of `planner`.

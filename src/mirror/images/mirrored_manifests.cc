@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "registry/hooks.h"
 #include "registry/manifest_loader.h"
 
 namespace hansa::mirror {
@@ -26,6 +27,11 @@ io::Task<void> work_on_batch(MirroredBlobs& blobs, const Target& target, BlobBat
     if (stored && on_progress) on_progress({.done_bytes = wanted.size});
     if (!stored && !batch.error) batch.error = stored.error();
   }
+}
+
+catalog::Planner with_mirror_hook(const Ports& ports, registry::MirroredWrite write, catalog::Planner planner) {
+  if (ports.hooks == nullptr) return planner;
+  return registry::amended(std::move(planner), ports.hooks->before_mirroring(std::move(write)));
 }
 
 Result<void> require_incomplete(const catalog::Planning& planning, const catalog::MirrorChange& change) {
@@ -116,6 +122,7 @@ io::Task<Result<bool>> MirroredManifests::add_incomplete(const Target& target, c
     HANSA_CHECK(require_record_space(planning, change));
     return plan_add_incomplete(planning, change, document.manifest->media_type, *document.body);
   };
+  plan = with_mirror_hook(context_.ports, {target.local, document.digest}, std::move(plan));
   const auto added = co_await context_.ports.catalog.submit(std::move(plan));
   if (!added && added.error().code != ErrorCode::too_many) co_return added.error();
   co_return added.has_value();
@@ -149,10 +156,13 @@ io::Task<Result<void>> MirroredManifests::store(const Target& target, const Docu
     put.manifest = document.manifest;
     put.receipts = durability.receipts;
     put.object = durability.object;
-    return [change, put = std::move(put), if_incomplete](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    auto plan = [change, put = std::move(put),
+                 if_incomplete](const catalog::Planning& planning) -> Result<catalog::Plan> {
       if (if_incomplete) HANSA_CHECK(require_incomplete(planning, change));
       return plan_mirror_manifest(planning, change, put);
     };
+    return with_mirror_hook(context_.ports, {target.local, document.digest, document.manifest, document.body},
+                            std::move(plan));
   };
   const catalog::Weight weight = registry::planning_weight(*document.manifest);
   co_return co_await plane.commit(std::move(stored), std::move(make_planner), weight);
@@ -181,6 +191,7 @@ io::Task<Result<void>> MirroredManifests::complete(Target target, Document docum
 io::Task<Result<bool>> MirroredManifests::set_tag(Target target, oci::Digest digest, Claim claim) {
   const catalog::MirrorChange change{target.local, digest, target.name(), std::move(claim)};
   catalog::Planner plan = [change](const catalog::Planning& planning) { return plan_mirror_tag(planning, change); };
+  plan = with_mirror_hook(context_.ports, {target.local, digest}, std::move(plan));
   HANSA_CO_TRY(const auto submitted, co_await context_.ports.catalog.submit(std::move(plan)));
   co_return submitted.changed;
 }
