@@ -1,5 +1,5 @@
 // The repository in which Hansa keeps content of its own, such as scan reports (ADR 37). Clients can neither read nor
-// write it, and it is left out of lists, totals and the search index. It has no tags.
+// write it, and it is omitted from lists, totals and the search index. It has no tags.
 #pragma once
 
 #include <string_view>

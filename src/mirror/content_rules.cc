@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "catalog/internal_repository.h"
 #include "oci/glob.h"
 
 namespace hansa::mirror {
@@ -260,14 +261,16 @@ Result<ContentRules> ContentRules::compile(const std::vector<ContentSettings>& c
 }
 
 std::optional<oci::RepositoryName> ContentRules::local_name(const oci::RepositoryName& upstream) const {
+  if (catalog::is_internal(upstream)) return std::nullopt;
   if (!compiled_ || compiled_->entries.empty()) return upstream;
   const ContentEntry* entry = compiled_->find(upstream);
   if (entry == nullptr) return std::nullopt;
   auto name = oci::RepositoryName::parse(entry->to_local(upstream.text()));
-  return name ? std::optional(std::move(*name)) : std::nullopt;
+  return name && !catalog::is_internal(*name) ? std::optional(std::move(*name)) : std::nullopt;
 }
 
 std::optional<oci::RepositoryName> ContentRules::upstream_name(const oci::RepositoryName& local) const {
+  if (catalog::is_internal(local)) return std::nullopt;
   if (!compiled_ || compiled_->entries.empty()) return local;
   for (const ContentEntry& entry : compiled_->entries) {
     const std::optional<std::string> text = entry.to_upstream(local.text());

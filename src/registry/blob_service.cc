@@ -145,7 +145,7 @@ io::Task<Result<bool>> BlobService::mount(auth::Access who, oci::RepositoryName 
     }
   }
   std::erase_if(sources, [&](const auto& source) {
-    return !who.may(auth::Action::read, source) || !deps_.plane.shares_store(source, repository);
+    return !require(who, auth::Action::read, source) || !deps_.plane.shares_store(source, repository);
   });
   // Returning early avoids asking the peers for a blob that does not exist.
   if (sources.empty()) co_return false;

@@ -1,5 +1,7 @@
 #include "registry/permissions.h"
 
+#include "catalog/internal_repository.h"
+
 namespace hansa::registry {
 namespace {
 
@@ -12,14 +14,21 @@ Error permission_error(const auth::Access& who, std::string_view action, const o
                     "the user \"" + who.identity().user + "\" lacks the permission " + what);
 }
 
+Error reserved_name_error(const oci::RepositoryName& repository) {
+  return make_error(ErrorCode::denied, Subject::repository,
+                    "the repository " + repository.text() + " is reserved for Hansa's own data; use another name");
+}
+
 }  // namespace
 
 Result<void> require(const auth::Access& who, auth::Action action, const oci::RepositoryName& repository) {
+  if (catalog::is_internal(repository)) return reserved_name_error(repository);
   if (who.may(action, repository)) return {};
   return permission_error(who, auth::to_string(action), repository);
 }
 
 Result<void> require_push(const auth::Access& who, const oci::RepositoryName& repository) {
+  if (catalog::is_internal(repository)) return reserved_name_error(repository);
   if (who.may_push(repository)) return {};
   return permission_error(who, auth::to_string(auth::Action::create), repository);
 }

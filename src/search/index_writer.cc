@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "accounts/preferences.h"
+#include "catalog/internal_repository.h"
 
 namespace hansa::search {
 namespace {
@@ -69,7 +70,7 @@ class UpdateBuilder {
     const catalog::KeyParts parts = catalog::split_key(key);
     auto repository = oci::RepositoryName::parse(parts.repository);
     const auto digest = oci::Digest::parse(parts.rest);
-    if (!repository || !digest) return {};
+    if (!repository || !digest || catalog::is_internal(*repository)) return {};
     HANSA_TRY(const auto stored, from_catalog(view_.get(key)));
     HANSA_TRY(const auto row, rows_.manifest(parts.repository, parts.rest));
     if (stored && row && row->push.stamp == stamp_of(*stored) && attempts == 0) return {};

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "catalog/internal_repository.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/view/interning.h"
 
@@ -66,7 +67,7 @@ Result<RepositoryPage> Snapshot::list_repositories(std::string_view after, std::
     HANSA_TRY(const bool row, list.step());
     if (!row) return page;
     HANSA_TRY(const oci::RepositoryName name, oci::RepositoryName::parse(list.column_text(0)));
-    if (!readable || readable(name)) {
+    if (!is_internal(name) && (!readable || readable(name))) {
       page.more = page.names.size() == limit;
       if (page.more) return page;
       page.names.push_back(name.text());
@@ -165,8 +166,15 @@ Result<Totals> Snapshot::totals() {
   HANSA_TRY(auto read, read_->connection().prepare("SELECT repositories, manifests, tags, links FROM catalog_total"));
   HANSA_TRY(const bool found, read.step());
   if (!found) return make_error(ErrorCode::corrupt, "the catalog's view has no totals; delete the view's tables");
-  return Totals{unsigned_of(read.column_int(0)), unsigned_of(read.column_int(1)), unsigned_of(read.column_int(2)),
+  Totals totals{unsigned_of(read.column_int(0)), unsigned_of(read.column_int(1)), unsigned_of(read.column_int(2)),
                 unsigned_of(read.column_int(3))};
+  HANSA_TRY(const auto internal, repository_state(internal_repository()));
+  if (internal && internal->populated()) {
+    totals.repositories -= 1;
+    totals.manifests -= internal->manifests;
+    totals.links -= internal->links;
+  }
+  return totals;
 }
 
 }  // namespace hansa::catalog

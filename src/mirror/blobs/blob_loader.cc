@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "blob/fetch/transfer.h"
+#include "catalog/internal_repository.h"
 #include "mirror/blobs/reader_body.h"
 
 namespace hansa::mirror {
@@ -24,6 +25,7 @@ Result<std::optional<catalog::Mount>> find_reusable(const Ports& ports, const Bl
   HANSA_TRY(auto view, ports.catalog.snapshot());
   HANSA_TRY(const auto sources, view.repositories_with_blob(request.digest, registry::max_mount_candidates));
   for (const oci::RepositoryName& source : sources) {
+    if (catalog::is_internal(source)) continue;
     if (source == target.local || !ports.plane.shares_store(source, target.local)) continue;
     HANSA_TRY(const auto link, view.link(source, request.digest));
     if (!link || link->record.gone || request.size.value_or(link->record.size) != link->record.size) continue;

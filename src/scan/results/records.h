@@ -21,14 +21,14 @@ std::string_view to_string(DatabaseKind kind);  // Returns the name of the enume
 namespace keys {
 inline constexpr std::string_view prefix = "scan/";
 inline constexpr std::string_view result_prefix = "scan/result/";
-inline constexpr std::string_view claim_prefix = "scan/claim/";
 inline constexpr std::string_view database_prefix = "scan/database/";
 // The fingerprint of the trivy options that the most recently configured node has.
 inline constexpr std::string_view options = "scan/options";
 // Failures that were recorded before the last change of this key are tried again.
 inline constexpr std::string_view retry = "scan/retry";
+// Databases that were last checked before the last change of this key are checked again.
+inline constexpr std::string_view update = "scan/update";
 std::string result(const oci::Digest& manifest);
-std::string claim(const oci::Digest& manifest);  // Exists, under a lease, while a node scans the manifest.
 std::string database(DatabaseKind kind);
 // Returns the manifest digest in a key that result() has made, or nullopt for any other key.
 std::optional<oci::Digest> digest_of_result(std::string_view key);

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <list>
 #include <memory>
+#include <string>
 #include <unordered_map>
 
 #include "base/mutex.h"
@@ -18,6 +19,10 @@ namespace hansa::scan {
 
 inline constexpr std::size_t default_report_cache_bytes = 32 * 1024 * 1024;  // Counted in stored bytes.
 inline constexpr std::size_t max_concurrent_report_loads = 4;
+
+// Returns the content of a blob or manifest. Fails with ErrorCode::too_large above `limit` bytes.
+io::Task<Result<std::string>> read_whole_blob(registry::BlobPlane& plane, oci::RepositoryName repository,
+                                              oci::Digest digest, std::size_t limit);
 
 class ReportReader {
  public:
