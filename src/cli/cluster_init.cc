@@ -7,22 +7,16 @@
 #include "io/asio/posix_disk.h"
 #include "io/wait.h"
 #include "managed_etcd/backup.h"
-#include "managed_etcd/bootstrap.h"
 #include "managed_etcd/process.h"
-#include "meta/sqlite/store.h"
 #include "pki/authority.h"
 #include "pki/files.h"
 #include "pki/join_token.h"
 #include "server/cluster_bootstrap.h"
+#include "server/cluster_creation.h"
 #include "server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
-
-constexpr std::size_t nonce_bytes = 16;
-constexpr std::size_t secret_bytes = 32;
-constexpr io::Duration etcd_start_timeout = std::chrono::seconds(15);
-constexpr std::string_view prefix = "hansa/";
 
 struct Tools {
   std::unique_ptr<io::Clock> clock = io::asio::real_clock();
@@ -30,93 +24,6 @@ struct Tools {
   std::unique_ptr<io::Disk> disk = io::asio::posix_disk();
   std::unique_ptr<server::ServerLog> log;
 };
-
-Result<void> write_certificates(Tools& tools, const config::Config& config, const std::string& node) {
-  const auto paths = pki::cluster_paths(config.storage.root);
-  HANSA_CHECK(tools.disk->make_directories(paths.directory));
-  const io::WallTime now = tools.clock->wall();
-  HANSA_TRY(const auto authority, pki::create_ca(now));
-  HANSA_TRY(const std::string key, pki::make_key());
-  HANSA_TRY(const std::string public_key, pki::public_key_of(key));
-  HANSA_TRY(const auto chain,
-            pki::issue_certificate(authority, {.node = node, .hosts = server::hosts_of(config)}, public_key, now));
-  HANSA_CHECK(pki::replace_file(*tools.disk, paths.ca, authority.certificate, io::OpenMode::create));
-  HANSA_CHECK(pki::replace_file(*tools.disk, paths.ca_key, authority.key, io::OpenMode::create_private));
-  HANSA_CHECK(pki::replace_file(*tools.disk, paths.certificate, chain, io::OpenMode::create));
-  return pki::replace_file(*tools.disk, paths.key, key, io::OpenMode::create_private);
-}
-
-// Data from an interrupted init is moved aside, because nothing refers to it.
-Result<void> start_etcd(Tools& tools, managed_etcd::EtcdProcess& process, const node::Identity& identity,
-                        const std::string& cluster) {
-  HANSA_CHECK(process.stop(std::chrono::seconds(5)));
-  HANSA_CHECK(tools.disk->make_directories(process.settings().data_dir));
-  HANSA_CHECK(process.archive_data());
-  HANSA_CHECK(managed_etcd::write_marker(*tools.disk, process.settings().data_dir,
-                                         {.member = "", .disk = identity.disk, .cluster = cluster}));
-  return process.start(managed_etcd::EtcdStart::bootstrap,
-                       process.settings().name + "=" + managed_etcd::peer_url(process.settings()));
-}
-
-io::Task<void> await_etcd(meta::etcd::Channel* channel, io::Clock* clock, Result<void>* out) {
-  const io::MonotonicTime began = clock->monotonic();
-  while (true) {
-    auto read = co_await channel->range({.key = std::string(prefix), .end = {}}, std::chrono::seconds(1));
-    if (read) {
-      *out = Result<void>{};
-      co_return;
-    }
-    *out = std::move(read).error();
-    if (clock->monotonic() - began > etcd_start_timeout) co_return;
-    auto slept = co_await io::sleep_for(std::chrono::milliseconds(100));
-    if (!slept) co_return;
-  }
-}
-
-io::Task<void> copy(meta::MetadataStore* from, meta::etcd::Channel* to, Result<std::uint64_t>* out) {
-  *out = co_await managed_etcd::copy_records(*from, *to, std::string(prefix));
-}
-
-Result<std::uint64_t> migrate_records(Tools& tools, const config::Config& config,
-                                      const managed_etcd::EtcdSettings& etcd) {
-  io::asio::EventLoops loops(1);
-  Result<std::uint64_t> copied = std::uint64_t{0};
-  {
-    meta::etcd::GrpcRuntime runtime;
-    meta::etcd::ChannelSettings settings;
-    settings.endpoint = managed_etcd::client_url(etcd);
-    settings.tls = meta::etcd::ClientTls{.ca = etcd.ca, .certificate = etcd.certificate, .key = etcd.key};
-    HANSA_TRY(const auto channel, runtime.channels()(settings));
-    Result<void> up;
-    io::asio::run_and_wait(loops.executor(0), await_etcd(channel.get(), tools.clock.get(), &up));
-    const std::string database = config.storage.root + "/hansa.db";
-    const bool has_data = tools.disk->info(database).has_value();
-    if (!up) {
-      copied = std::move(up).error().with_context("etcd started but does not respond");
-    } else if (has_data) {
-      meta::sqlite::StoreOptions options;
-      options.database.path = database;
-      auto store = meta::sqlite::Store::open(*tools.disk, *tools.clock, *tools.log, std::move(options), {});
-      if (store) {
-        io::asio::run_and_wait(loops.executor(0), copy(store->get(), channel.get(), &copied));
-        (*store)->close();
-      } else {
-        copied = std::move(store).error();
-      }
-    }
-  }
-  loops.stop();
-  return copied;
-}
-
-Result<void> rename_database(io::Disk& disk, const std::string& root) {
-  for (const char* end : {"-wal", "-shm", ""}) {
-    const std::string path = root + "/hansa.db" + end;
-    if (!disk.info(path)) continue;
-    HANSA_CHECK(disk.rename(path, path + ".before-cluster"));
-  }
-  return disk.sync_directory(root);
-}
 
 }  // namespace
 
@@ -147,31 +54,15 @@ Result<InitResult> init_cluster(const config::Config& config) {
                                              "/cluster); hansa cluster token prints a join URL");
   }
   HANSA_TRY(const auto identity, node::prepare_identity(*tools.disk, *tools.random, root));
-  const managed_etcd::EtcdSettings etcd = server::etcd_settings(config, identity.node);
-  pki::ClusterDirectory directory;
-  directory.cluster = tools.random->hex(nonce_bytes);
-  directory.secret = tools.random->hex(secret_bytes);
-  directory.managed = true;
-  directory.endpoints = {managed_etcd::client_url(etcd)};
-  directory.peers = {config.cluster.peer};
-  HANSA_CHECK(write_certificates(tools, config, identity.node));
-  managed_etcd::EtcdProcess process(*tools.disk, *tools.clock, etcd);
-  HANSA_CHECK(start_etcd(tools, process, identity, directory.cluster));
-  InitResult out;
-  auto records = migrate_records(tools, config, etcd);
-  if (!records) {
-    static_cast<void>(process.stop(std::chrono::seconds(5)).has_value());
-    return std::move(records).error().with_context("failed to create the cluster");
-  }
-  out.records = *records;
-  HANSA_CHECK(pki::write_cluster_directory(*tools.disk, root, directory));
-  HANSA_CHECK(rename_database(*tools.disk, root));
+  const server::CreationPorts ports{*tools.disk, *tools.clock, *tools.random, *tools.log};
+  HANSA_TRY(const auto created, server::create_cluster(ports, config, identity));
+  InitResult out{.join_url = {}, .records = created.records};
   const auto paths = pki::cluster_paths(root);
   HANSA_TRY(const auto ca, pki::read_file(*tools.disk, paths.ca));
   HANSA_TRY(const auto fingerprint, pki::ca_fingerprint(ca));
-  out.join_url =
-      pki::join_url(config.cluster.peer, pki::make_join_token(directory.secret, fingerprint, server::token_generation,
-                                                              tools.clock->wall() + pki::join_token_lifetime));
+  out.join_url = pki::join_url(config.cluster.peer,
+                               pki::make_join_token(created.directory.secret, fingerprint, server::token_generation,
+                                                    tools.clock->wall() + pki::join_token_lifetime));
   return out;
 }
 

@@ -1,11 +1,4 @@
 // Implements `hansa cluster init`, `restore` and `recover`, which make this machine the first member of a new cluster.
-//
-// init can be interrupted at any point and run again, because it works in this order:
-// - It creates the certificate authority and this member's certificate.
-// - It starts a new, empty etcd, which keeps running afterwards.
-// - It copies the records of the single-node database hansa.db to etcd.
-// - It writes cluster.json. This is the commit point.
-// - It renames hansa.db.
 #pragma once
 
 #include <cstdint>

@@ -19,6 +19,7 @@
 #include "cli/help.h"
 #include "cli/import_users.h"
 #include "cli/offline_node.h"
+#include "cli/prepare_process.h"
 #include "cli/sync_command.h"
 #include "config/check.h"
 #include "config/key_table.h"
@@ -71,18 +72,6 @@ std::string cluster_page_url(const server::Application& application) {
   if (host.empty() || host == "0.0.0.0" || host == "::") host = "localhost";
   if (host.contains(':') && !host.starts_with('[')) host = "[" + host + "]";
   return (config.http.tls ? "https://" : "http://") + host + ":" + std::to_string(application.port()) + "/cluster";
-}
-
-// Overwrites join tokens in argv. Any local user can read a process's arguments, and a token admits a machine to the
-// cluster.
-void hide_tokens(std::span<char*> arguments) {
-  for (char* const argument : arguments) {
-    const std::string_view text = argument;
-    const auto hash = text.find('#');
-    if (text.find("hansa://") != std::string_view::npos && hash != std::string_view::npos) {
-      std::ranges::fill(std::span(argument, text.size()).subspan(hash + 1), 'x');
-    }
-  }
 }
 
 int serve(const std::string& file, const std::string& join, const std::vector<std::string>& mirrors) {
@@ -488,7 +477,7 @@ int run_command_line(int argc, char** argv) {
     if (!help) std::cerr << "hansa: " << error.what() << "; see hansa --help\n";
     return help ? app.exit(error) : usage;
   }
-  hide_tokens({argv, static_cast<std::size_t>(argc)});
+  if (const auto exit_code = prepare_process({argv, static_cast<std::size_t>(argc)})) return *exit_code;
   if (serve_command->parsed()) return serve(file, join, mirrors);
   if (cluster_command->parsed() || cluster.mirrors->parsed()) return run_cluster_command(cluster);
   if (verify_command->parsed()) return verify(file);

@@ -2,6 +2,8 @@
 
 #include <arpa/inet.h>
 
+#include <set>
+
 #include "config/units.h"
 
 namespace hansa::config {
@@ -99,6 +101,39 @@ void read_managed(const Reader& in, Cluster& out, Problems& problems) {
   if (in.has(base) && out.etcd) {
     problems.error("cluster.metadata", "has both etcd and managed; remove one of them");
   }
+}
+
+void read_discovery(const Reader& in, const ClusterDefaults& http, Cluster& out, Problems& problems) {
+  // A single node could not ask another whether a cluster exists.
+  constexpr std::size_t min_nodes = 2;
+  constexpr std::size_t max_nodes = 64;
+  constexpr std::size_t min_secret_length = 32;
+  const std::string base = "cluster.discovery";
+  if (!in.has(base)) return;
+  if (http.bucket || out.etcd) {
+    problems.error(
+        base,
+        "applies only to a managed etcd; nodes on a bucket or an external etcd find each other there, so remove it");
+    return;
+  }
+  ClusterDiscovery discovery{.nodes = in.texts(base + ".nodes"), .secret = in.text(base + ".secret")};
+  const std::set<std::string> distinct(discovery.nodes.begin(), discovery.nodes.end());
+  if (distinct.size() != discovery.nodes.size() || distinct.size() < min_nodes || distinct.size() > max_nodes) {
+    problems.error(base + ".nodes", "must list the cluster.node.peer of 2 to 64 nodes, each once");
+  }
+  for (const auto& node : discovery.nodes) {
+    if (!parse_host_port(node) || node.find_first_of(" \t\r\n/") != std::string::npos) {
+      problems.error(base + ".nodes", "\"" + node + "\" must be host:port");
+    }
+  }
+  if (!distinct.empty() && !distinct.contains(out.peer)) {
+    problems.warn(base + ".nodes",
+                  "lacks this node's peer address " + out.peer + ", so it can only join a running cluster; add it");
+  }
+  if (discovery.secret.size() < min_secret_length) {
+    problems.error(base + ".secret", "must have at least 32 characters, the same on all nodes (openssl rand -hex 32)");
+  }
+  out.discovery = std::move(discovery);
 }
 
 void read_route(const Reader& in, Cluster& out, Problems& problems) {
@@ -236,6 +271,7 @@ Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& pr
   out.tls = read_cluster_tls(in, "cluster.tls", problems);
   read_etcd(in, out, problems);
   read_managed(in, out, problems);
+  read_discovery(in, http, out, problems);
   read_members(in, out, problems);
   if (http.bucket) {
     read_bucket_settings(in, out, problems);

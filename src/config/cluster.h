@@ -1,6 +1,6 @@
 // The "cluster" section of the configuration. A node is a cluster member if the section names an external etcd, or if
-// its data directory contains <root>/cluster, which `hansa cluster init` or a join creates. Nodes on a bucket need
-// neither.
+// its data directory contains <root>/cluster, which `hansa cluster init`, a join or discovery creates. Nodes on a
+// bucket need neither.
 #pragma once
 
 #include <cstdint>
@@ -45,6 +45,13 @@ struct ClusterManaged {
   bool operator==(const ClusterManaged&) const = default;
 };
 
+// The nodes that form a cluster by themselves (pki/discovery.h).
+struct ClusterDiscovery {
+  std::vector<std::string> nodes;  // At least two distinct peer addresses, each spelled as in that node's `peer`.
+  std::string secret;
+  bool operator==(const ClusterDiscovery&) const = default;
+};
+
 // For a node on a bucket, `url`, `peer` and `listen` have no defaults. The node finds its addresses when it starts.
 struct Cluster {
   bool configured = false;  // Whether the file has a "cluster" section.
@@ -54,6 +61,7 @@ struct Cluster {
   std::string secret_file;  // Path, or empty if unset. Set only with a bucket.
   std::optional<ClusterEtcd> etcd;
   ClusterManaged managed;
+  std::optional<ClusterDiscovery> discovery;
   std::vector<std::string> members;  // The members' HTTP addresses as host:port, as in zot.
   std::string hash_key;
   std::optional<ClusterTls> tls;

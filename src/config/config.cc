@@ -220,14 +220,20 @@ std::string lines(const std::string& file, const std::vector<std::string>& list)
 
 }  // namespace
 
-Result<Config> parse(const std::string& file, std::string_view text) {
-  HANSA_TRY(const Value tree, parse_file(file, text));
+Result<Config> parse(const std::string& file, std::string_view text, const ReferenceSources& sources) {
+  HANSA_TRY(Value tree, parse_file(file, text));
   Problems problems;
+  const std::vector<Reference> references = expand_references(tree, sources, problems);
+  // Checking a value that was not expanded would only add misleading errors.
+  if (!problems.errors.empty()) return make_error(ErrorCode::invalid, Subject::config, lines(file, problems.errors));
   const auto schema = make_schema();
   const Value checked = check(tree, *schema, problems);
   const Reader in(checked);
   Config out;
   out.file = file;
+  for (const Reference& reference : references) {
+    if (!reference.file.empty()) out.referenced_files.push_back(reference.file);
+  }
   if (in.text("distSpecVersion") != spec_version) {
     problems.warn("distSpecVersion",
                   "is \"" + in.text("distSpecVersion") + "\", but " + std::string(spec_version) + " is served");
@@ -246,6 +252,7 @@ Result<Config> parse(const std::string& file, std::string_view text) {
   out.audit_output = in.text("log.audit");
   read_extensions(in, out, problems);
   out.sync = read_sync(in, problems);
+  hide_referenced_values(references, problems);
   if (!problems.errors.empty()) return make_error(ErrorCode::invalid, Subject::config, lines(file, problems.errors));
   out.warnings = problems.warnings;
   return out;
@@ -267,7 +274,7 @@ Result<Config> load(const std::string& file) {
     return make_error(ErrorCode::io, Subject::config, file + ": cannot be read; check its permissions");
   }
   text.resize(static_cast<std::size_t>(stream.gcount()));
-  return parse(file, text);
+  return parse(file, text, system_reference_sources());
 }
 
 Config built_in(const std::string& state) {

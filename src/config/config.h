@@ -13,6 +13,7 @@
 #include "config/auth.h"
 #include "config/cluster.h"
 #include "config/limits.h"
+#include "config/references.h"
 #include "config/storage.h"
 #include "config/sync.h"
 #include "http/server/rate_limits.h"
@@ -52,7 +53,8 @@ struct Extensions {
 };
 
 struct Config {
-  std::string file;  // Empty for the built-in configuration.
+  std::string file;                           // Empty for the built-in configuration.
+  std::vector<std::string> referenced_files;  // The paths in ${file:PATH}.
   Storage storage;
   Http http;
   Cluster cluster;
@@ -70,8 +72,7 @@ struct Config {
 Result<Config> load(const std::string& file);
 
 // Like load(), but parses `text`. `file` selects the format and appears in messages.
-
-Result<Config> parse(const std::string& file, std::string_view text);
+Result<Config> parse(const std::string& file, std::string_view text, const ReferenceSources& sources = {});
 
 // Returns the configuration of `hansa serve` without a file. `state` is the data directory.
 Config built_in(const std::string& state);

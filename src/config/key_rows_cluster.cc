@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 37> cluster_rows =
+const std::array<Key, 40> cluster_rows =
   {{
     {"cluster", object, built, "", "Settings for running several nodes as one registry"},
     {"cluster.node", object, built, "", "Addresses of this member"},
@@ -13,6 +13,11 @@ const std::array<Key, 37> cluster_rows =
      "Address at which other members reach this one, host:port; default: the host of url and http.port + 1"},
     {"cluster.node.listen", text, built, "",
      "IP address to bind for member traffic; default: the host of peer, or all addresses if that is a name"},
+    {"cluster.discovery", object, built, "", "Form a cluster with a managed etcd without init or join URLs"},
+    {"cluster.discovery.nodes", texts, built, "",
+     "The cluster.node.peer of every node; the first creates the cluster when all report that they have none"},
+    {"cluster.discovery.secret", text, built, "",
+     "Secret of at least 32 characters that admits a node, identical on all nodes"},
     {"cluster.metadata", object, built, "", "The etcd that stores the cluster's metadata"},
     {"cluster.metadata.etcd", object, built, "", "Use an external etcd that you operate"},
     {"cluster.metadata.etcd.endpoints", texts, built, "", "Client addresses of the etcd servers; required"},

@@ -12,6 +12,7 @@
 #include <cctype>
 #include <cerrno>
 #include <charconv>
+#include <cstdlib>
 #include <cstring>
 #include <iterator>
 #include <nlohmann/json.hpp>
@@ -306,6 +307,9 @@ Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
   ::sigemptyset(&none);
   ::posix_spawnattr_setsigmask(&attributes, &none);
   auto environment = environment_of_etcd();
+  std::string cores = "GOMAXPROCS=" + std::to_string(settings_.cores);
+  if (settings_.cores > 0 && std::getenv("GOMAXPROCS") == nullptr)
+    environment.insert(environment.begin(), cores.data());
   pid_t pid = 0;
   const int error =
       ::posix_spawn(&pid, settings_.binary.c_str(), &actions, &attributes, words.data(), environment.data());

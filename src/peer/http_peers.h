@@ -101,6 +101,9 @@ class HttpPeers final : public io::PeerNetwork {
   std::shared_ptr<const Handler> handler_ HANSA_GUARDED_BY(lock_);
 };
 
+// Returns the handler for the peer listener of a node that has no secret yet, and therefore serves only the join route.
+http::Handler join_only_handler(JoinHandler join);
+
 // Sends a join request, trusting only the CA with fingerprint `ca_sha256` (see TlsContext::pinned_client). If that is
 // empty, the TLS settings of `client` apply.
 io::Task<Result<std::string>> call_join(http::Client& client, std::string address, std::string ca_sha256,

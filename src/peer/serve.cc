@@ -27,7 +27,29 @@ http::Response plain_error(int status, const Error& error) {
   return response;
 }
 
+io::Task<http::Response> serve_join(JoinHandler join, http::Request* request) {
+  if (request->method != http::Method::post || request->path() != join_path || !join) {
+    co_return plain_error(404,
+                          make_error(ErrorCode::not_found, "this port serves only requests between cluster members"));
+  }
+  auto text = co_await read_text(*request->body, max_join_bytes);
+  if (!text) co_return plain_error(failed, text.error());
+  auto joining = join(std::move(*text), request->connection.client);
+  auto result = co_await std::move(joining);
+  if (result && result->size() > max_join_bytes) {
+    result = make_error(ErrorCode::internal, "the join response is too large");
+  }
+  if (!result) co_return plain_error(failed, result.error());
+  http::Response response;
+  response.body = std::move(*result);
+  co_return response;
+}
+
 }  // namespace
+
+http::Handler join_only_handler(JoinHandler join) {
+  return [join = std::move(join)](http::Request& request) { return serve_join(join, &request); };
+}
 
 void HttpPeers::serve(Handler handler) {
   const MutexLock lock(lock_);
@@ -52,21 +74,7 @@ io::Task<http::Response> HttpPeers::route(HttpPeers* self, JoinHandler join, htt
   if (request->method == http::Method::post && request->path().starts_with(peer_path)) {
     co_return co_await self->handle_call(request);
   }
-  if (request->method != http::Method::post || request->path() != join_path || !join) {
-    co_return plain_error(404,
-                          make_error(ErrorCode::not_found, "this port serves only requests between cluster members"));
-  }
-  auto text = co_await read_text(*request->body, max_join_bytes);
-  if (!text) co_return plain_error(failed, text.error());
-  auto joining = join(std::move(*text), request->connection.client);
-  auto result = co_await std::move(joining);
-  if (result && result->size() > max_join_bytes) {
-    result = make_error(ErrorCode::internal, "the join response is too large");
-  }
-  if (!result) co_return plain_error(failed, result.error());
-  http::Response response;
-  response.body = std::move(*result);
-  co_return response;
+  co_return co_await serve_join(std::move(join), request);
 }
 
 http::Response HttpPeers::respond(Reply reply, const std::string& nonce, std::shared_ptr<io::ByteSource> body) const {

@@ -121,7 +121,11 @@ Result<JoinResponse> decode_join_response(std::string_view text) {
 
 Result<JoinResponse> handle_join(const JoinContext& terms, const JoinRequest& request) {
   HANSA_TRY(const std::string fingerprint, ca_fingerprint(terms.authority.certificate));
-  HANSA_CHECK(check_join_token(request.token, terms.directory.secret, fingerprint, terms.generation, terms.now));
+  const auto check_with = [&](const std::string& secret) {
+    return check_join_token(request.token, secret, fingerprint, terms.generation, terms.now);
+  };
+  const bool discovered = !terms.discovery_secret.empty() && check_with(terms.discovery_secret).has_value();
+  if (!discovered) HANSA_CHECK(check_with(terms.directory.secret));
   if (!is_node_id(request.node)) {
     return make_error(ErrorCode::invalid, Subject::request,
                       "a node id must have 1 to 64 characters from a-z, 0-9 and '-'");

@@ -192,9 +192,11 @@ ClusterEnvironment Application::cluster_environment() {
 Result<void> Application::open_cluster() {
   HANSA_TRY(const bool member, is_member(*disk_, config_, join_));
   if (!member) return {};
-  const bool joining = !join_.empty() && !disk_->info(pki::cluster_paths(config_.storage.root).state);
+  const bool joining = !disk_->info(pki::cluster_paths(config_.storage.root).state);
   const std::string quorum = "waiting for the metadata from etcd, which needs a quorum of its voters";
-  startup_.set_activity(joining ? "waiting for the member in the join URL to admit it" : quorum);
+  startup_.set_activity(quorum);
+  if (joining && config_.cluster.discovery) startup_.set_activity("waiting for the other nodes of cluster.discovery");
+  if (joining && !join_.empty()) startup_.set_activity("waiting for the member in the join URL to admit it");
   HANSA_TRY(cluster_,
             ClusterBootstrap::open(cluster_environment(), config_, join_, [this] { return should_abort_start(); }));
   startup_.set_activity(quorum);

@@ -16,6 +16,9 @@ bool needs_restart(const config::Config& a, const config::Config& b) {
       tls(a).certificate == tls(b).certificate && tls(a).key == tls(b).key && tls(a).client_ca == tls(b).client_ca;
   config::Storage storage = b.storage;
   storage.hydrate_blobs = a.storage.hydrate_blobs;
+  // A member needs the list of nodes only before it joins, so adding a node requires no restart of the others.
+  config::Cluster cluster = b.cluster;
+  if (cluster.discovery && a.cluster.discovery) cluster.discovery->nodes = a.cluster.discovery->nodes;
   config::Auth auth = a.http.auth;
   auth.adopt_reloadable(b.http.auth);
   return a.storage != storage || auth != b.http.auth || a.http.rate_limits != b.http.rate_limits ||
@@ -23,7 +26,7 @@ bool needs_restart(const config::Config& a, const config::Config& b) {
          a.http.external_url != b.http.external_url || a.http.transfer_timeout != b.http.transfer_timeout ||
          a.http.limits != b.http.limits || !same_tls || a.log_output != b.log_output ||
          a.audit_output != b.audit_output || a.metrics_path != b.metrics_path || a.scrub_interval != b.scrub_interval ||
-         a.http.shutdown_timeout != b.http.shutdown_timeout || a.cluster != b.cluster || a.extensions != b.extensions;
+         a.http.shutdown_timeout != b.http.shutdown_timeout || a.cluster != cluster || a.extensions != b.extensions;
 }
 
 // Returns whether applying `fresh` without a restart would remove all access rules, admit all clients, or lock out all
@@ -66,6 +69,7 @@ bool Application::reload_sync(const config::Sync& sync) {
 
 void Application::watch_files() {
   watch_->add({config_.file});
+  watch_->add(config_.referenced_files);
   watch_->add(config_.http.auth.watched_files());
   if (config_.http.tls) {
     watch_->add({config_.http.tls->certificate, config_.http.tls->key, config_.http.tls->client_ca});
@@ -95,6 +99,7 @@ void Application::reload() {
         config_.http.auth.adopt_reloadable(fresh->http.auth);
       }
       hydrate_blobs_ = config_.storage.hydrate_blobs = fresh->storage.hydrate_blobs;
+      config_.referenced_files = fresh->referenced_files;
       config_.log_level = fresh->log_level;
       log_.set_level(config_.log_level);
       all_read = reload_sync(fresh->sync);

@@ -6,14 +6,19 @@
 #include "crypto/mac.h"
 #include "io/wait.h"
 #include "managed_etcd/backup.h"
+#include "pki/discovery.h"
 #include "pki/files.h"
 #include "pki/join.h"
 #include "pki/join_token.h"
 #include "server/close_scope.h"
+#include "server/cluster_discovery.h"
+#include "server/container.h"
 #include "server/data_directory.h"
 
 namespace hansa::server {
 namespace {
+
+constexpr io::Duration etcd_stop_timeout = std::chrono::seconds(10);
 
 io::Task<void> run_stale_data_check(managed_etcd::ManagedEtcd* supervisor, managed_etcd::LocalIdentity own,
                                     Result<void>* out) {
@@ -49,7 +54,7 @@ Error not_a_member(const std::string& root) {
 
 Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::string& join) {
   HANSA_TRY(const auto directory, pki::read_cluster_directory(disk, config.storage.root));
-  if (directory || !join.empty() || config.cluster.etcd) return true;
+  if (directory || !join.empty() || config.cluster.etcd || config.cluster.discovery) return true;
   if (config.cluster.configured) return not_a_member(config.storage.root);
   return false;
 }
@@ -69,10 +74,7 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
   HANSA_TRY(auto lock, environment.disk.lock(root));
   HANSA_TRY(parts->identity_, node::prepare_identity(environment.disk, environment.random, root));
   HANSA_TRY(parts->directory_, pki::read_cluster_directory(environment.disk, root));
-  // A machine with view.db was a member before. It may still have the database from its time as a single node.
-  const bool first = !parts->directory_ && (!join.empty() || !environment.disk.info(root + "/view.db"));
-  if (first) HANSA_CHECK(check_no_local_images(environment.disk, environment.clock, environment.log, root));
-  if (!join.empty()) HANSA_CHECK(parts->directory_ ? parts->check_joined(join) : parts->join(join, stop));
+  HANSA_CHECK(parts->enter_cluster(join, stop));
   lock.reset();  // The node takes the lock again and keeps it.
   if (parts->directory_) {
     parts->secret_ = parts->directory_->secret;
@@ -93,7 +95,35 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
   return parts;
 }
 
-ClusterBootstrap::~ClusterBootstrap() = default;
+// The end of the container would kill etcd. With SIGTERM it hands its leadership over first, which saves an election.
+ClusterBootstrap::~ClusterBootstrap() {
+  // Without an identity this process did not get the lock, and the etcd belongs to another server.
+  if (!runs_in_container() || config_.cluster.etcd || identity_.node.empty()) return;
+  managed_etcd::EtcdProcess etcd(env_.disk, env_.clock, etcd_settings(config_, identity_.node));
+  if (!etcd.running()) return;
+  if (const auto stopped = etcd.stop(etcd_stop_timeout)) {
+    env_.log.info("stopped the managed etcd", {});
+  } else {
+    env_.log.error("failed to stop the managed etcd", {{"error", stopped.error().message}});
+  }
+}
+
+// Joins or creates the cluster if this machine is in none. The data directory is locked.
+Result<void> ClusterBootstrap::enter_cluster(const std::string& join, const std::function<bool()>& stop) {
+  if (directory_) return join.empty() ? Result<void>() : check_joined(env_, config_, join);
+  const std::string& root = config_.storage.root;
+  if (!join.empty()) {
+    HANSA_CHECK(check_no_local_images(env_.disk, env_.clock, env_.log, root));
+    HANSA_CHECK(join_cluster(env_, config_, identity_.node, join, stop));
+  } else if (config_.cluster.discovery) {
+    HANSA_CHECK(discover_cluster(env_, config_, identity_, stop));
+  } else if (!env_.disk.info(root + "/view.db")) {
+    // A machine with view.db was a member before. It may still have the database from its time as a single node.
+    HANSA_CHECK(check_no_local_images(env_.disk, env_.clock, env_.log, root));
+  }
+  HANSA_TRY(directory_, pki::read_cluster_directory(env_.disk, root));
+  return {};
+}
 
 void ClusterBootstrap::prepare_metadata() {
   runtime_ = std::make_unique<meta::etcd::GrpcRuntime>();
@@ -292,6 +322,10 @@ io::Task<Result<std::string>> ClusterBootstrap::handle_join(std::string text, st
     co_return make_error(ErrorCode::unsupported, Subject::request,
                          "this cluster uses an external etcd and does not accept join URLs");
   }
+  if (pki::is_discovery_query(text)) {
+    auto reply = [this, &text] { return reply_as_member(env_.disk, config_, text); };
+    co_return co_await io::blocking(io::Pool::auth, std::move(reply));
+  }
   auto work = [this, &text]() -> Result<std::string> {
     HANSA_TRY(const auto request, pki::decode_join_request(text));
     const auto paths = pki::cluster_paths(config_.storage.root);
@@ -300,6 +334,7 @@ io::Task<Result<std::string>> ClusterBootstrap::handle_join(std::string text, st
       const MutexLock guard(directory_mutex_);
       terms.directory = *directory_;
     }
+    if (config_.cluster.discovery) terms.discovery_secret = config_.cluster.discovery->secret;
     terms.generation = token_generation;
     terms.etcd_quota = config_.cluster.managed.quota;
     terms.now = env_.clock.wall();

@@ -25,25 +25,25 @@
 #include "pki/cluster_directory.h"
 #include "server/address_check.h"
 #include "server/certificate_expiries.h"
+#include "server/cluster_join.h"
 #include "server/cluster_settings.h"
 #include "server/http_url_prober.h"
 #include "server/member_bootstrap.h"
 
 namespace hansa::server {
 
-inline constexpr std::uint64_t token_generation = 1;  // All join tokens have this generation.
-
 // Returns whether this machine is a cluster member or is about to become one. Fails with ErrorCode::invalid if the
-// configuration has a "cluster" section but the machine has neither created nor joined a cluster.
+// configuration has a "cluster" section but the machine has neither created nor joined a cluster, and
+// cannot discover one.
 Result<bool> is_member(io::Disk& disk, const config::Config& config, const std::string& join);
 
 class ClusterBootstrap final : public MemberBootstrap {
  public:
-  // Joins the cluster first if `join` is a join URL. Waits for the cluster to respond until `stop` returns true. Fails
-  // if the cluster refuses this node's addresses (address_check.h).
+  // Joins the cluster first if `join` is a join URL or cluster.discovery is set. Waits for the cluster to respond until
+  // `stop` returns true. Fails if the cluster refuses this node's addresses (address_check.h).
   static Result<std::unique_ptr<ClusterBootstrap>> open(ClusterEnvironment environment, const config::Config& config,
                                                         const std::string& join, const std::function<bool()>& stop);
-  ~ClusterBootstrap() override;
+  ~ClusterBootstrap() override;  // In a container, stops the managed etcd.
 
   const std::string& node_id() const override { return identity_.node; }
   void configure(node::Ports& ports, node::Options& node_options) override;
@@ -64,8 +64,7 @@ class ClusterBootstrap final : public MemberBootstrap {
   Result<std::string> join_url() const;
   // Writes a metadata backup to `file` and <file>.json, and returns a summary for the operator.
   io::Task<Result<std::string>> backup(std::string file);
-  Result<void> join(const std::string& url, const std::function<bool()>& stop);
-  Result<void> check_joined(const std::string& url) const;
+  Result<void> enter_cluster(const std::string& join, const std::function<bool()>& stop);
   void prepare_metadata();
   AddressCheck make_address_check() const;
   Result<void> check_addresses(const std::function<bool()>& stop);

@@ -1,16 +1,17 @@
-// The part of ClusterBootstrap that obtains the cluster's certificates and secret with a join URL.
-#include "io/log_rate_limiter.h"
+#include "server/cluster_join.h"
+
+#include <utility>
+
 #include "io/wait.h"
+#include "peer/http_peers.h"
 #include "pki/files.h"
 #include "pki/join.h"
-#include "pki/join_token.h"
-#include "server/cluster_bootstrap.h"
+#include "server/cluster_settings.h"
 
 namespace hansa::server {
 namespace {
 
 constexpr io::Duration join_retry_delay = std::chrono::seconds(1);
-constexpr io::Duration join_log_interval = std::chrono::seconds(5);
 
 // Makes one attempt. After a transient failure it sleeps, so that the caller can retry at once.
 io::Task<void> try_join(http::Client* client, pki::JoinUrl url, std::string request, Result<std::string>* out) {
@@ -22,50 +23,55 @@ io::Task<void> try_join(http::Client* client, pki::JoinUrl url, std::string requ
 
 }  // namespace
 
-Result<void> ClusterBootstrap::join(const std::string& url, const std::function<bool()>& stop) {
-  HANSA_TRY(const auto target, pki::parse_join_url(url));
+Result<bool> try_to_join(const ClusterEnvironment& environment, const config::Config& config, const std::string& node,
+                         const pki::JoinUrl& target, const std::function<bool()>& stop) {
   HANSA_TRY(const std::string key, pki::make_key());
   pki::JoinRequest request;
   request.token = target.token;
-  request.node = identity_.node;
+  request.node = node;
   HANSA_TRY(request.public_key, pki::public_key_of(key));
-  request.hosts = hosts_of(config_);
-  request.peer = config_.cluster.peer;
-  request.url = config_.cluster.url;
-  request.etcd_host = etcd_settings(config_, identity_.node).host;
-  request.etcd_peer_port = config_.cluster.managed.peer_port;
-  HANSA_TRY(const auto client, http::Client::make(env_.loops, {}));
-  io::LogRateLimiter log_limiter(join_log_interval);
+  request.hosts = hosts_of(config);
+  request.peer = config.cluster.peer;
+  request.url = config.cluster.url;
+  request.etcd_host = etcd_settings(config, node).host;
+  request.etcd_peer_port = config.cluster.managed.peer_port;
+  HANSA_TRY(const auto client, http::Client::make(environment.loops, {}));
+  Result<std::string> answer = make_error(ErrorCode::internal, "no answer");
+  io::asio::run_until_stopped(environment.loops.executor(0), try_join(client.get(), target, encode(request), &answer),
+                              stop);
+  if (answer) {
+    HANSA_TRY(const auto joined, pki::decode_join_response(*answer));
+    HANSA_CHECK(pki::save_join_response(environment.disk, config.storage.root, joined, key));
+    environment.log.info("joined the cluster", {{"cluster", joined.directory.cluster}, {"node", node}});
+    return true;
+  }
+  if (answer.error().code == ErrorCode::cancelled) return std::move(answer).error();
+  const bool final = answer.error().code == ErrorCode::denied || answer.error().code == ErrorCode::invalid;
+  if (final) return std::move(answer).error().with_context("joining through " + target.address);
+  environment.log.warn("failed to join the cluster; retrying",
+                       {{"address", target.address}, {"error", answer.error().message}});
+  return false;
+}
+
+Result<void> join_cluster(const ClusterEnvironment& environment, const config::Config& config, const std::string& node,
+                          const std::string& url, const std::function<bool()>& stop) {
+  HANSA_TRY(const auto target, pki::parse_join_url(url));
   while (true) {
-    Result<std::string> answer = make_error(ErrorCode::internal, "no answer");
-    io::asio::run_until_stopped(env_.loops.executor(0), try_join(client.get(), target, encode(request), &answer), stop);
-    if (answer) {
-      HANSA_TRY(const auto joined, pki::decode_join_response(*answer));
-      HANSA_CHECK(pki::save_join_response(env_.disk, config_.storage.root, joined, key));
-      env_.log.info("joined the cluster", {{"cluster", joined.directory.cluster}, {"node", identity_.node}});
-      directory_ = joined.directory;
-      return {};
-    }
-    if (answer.error().code == ErrorCode::cancelled) return std::move(answer).error();
-    const bool final = answer.error().code == ErrorCode::denied || answer.error().code == ErrorCode::invalid;
-    if (final) return std::move(answer).error().with_context("joining through " + target.address);
-    if (log_limiter.count(env_.clock.boot())) {
-      env_.log.warn("failed to join the cluster; retrying",
-                    {{"address", target.address}, {"error", answer.error().message}});
-    }
+    HANSA_TRY(const bool joined, try_to_join(environment, config, node, target, stop));
+    if (joined) return {};
   }
 }
 
 // Service files keep the join URL of the first start, even after `hansa cluster recover` has created a new cluster. An
 // expired URL of another cluster is therefore not an error.
-Result<void> ClusterBootstrap::check_joined(const std::string& url) const {
+Result<void> check_joined(const ClusterEnvironment& environment, const config::Config& config, const std::string& url) {
   HANSA_TRY(const auto target, pki::parse_join_url(url));
-  const std::string& root = config_.storage.root;
-  HANSA_TRY(const auto ca, pki::read_file(env_.disk, pki::cluster_paths(root).ca));
+  const std::string& root = config.storage.root;
+  HANSA_TRY(const auto ca, pki::read_file(environment.disk, pki::cluster_paths(root).ca));
   HANSA_TRY(const auto fingerprint, pki::ca_fingerprint(ca));
   if (target.fingerprint == fingerprint) return {};
-  if (target.expiry <= env_.clock.wall()) {
-    env_.log.warn("ignoring an expired join URL of another cluster", {{"address", target.address}});
+  if (target.expiry <= environment.clock.wall()) {
+    environment.log.warn("ignoring an expired join URL of another cluster", {{"address", target.address}});
     return {};
   }
   return make_error(ErrorCode::conflict, Subject::config,

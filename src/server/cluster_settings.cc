@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/units.h"
+#include "io/asio/scheduling.h"
 #include "managed_etcd/supervisor.h"
 #include "oci/digest.h"
 #include "pki/cluster_directory.h"
@@ -27,6 +28,7 @@ managed_etcd::EtcdSettings etcd_settings(const config::Config& config, const std
   out.certificate = paths.certificate;
   out.key = paths.key;
   out.quota = managed.quota;
+  out.cores = io::asio::usable_cores();
   return out;
 }
 

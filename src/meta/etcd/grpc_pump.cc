@@ -172,6 +172,8 @@ Result<std::shared_ptr<GrpcConnection>> GrpcConnection::open(std::shared_ptr<Grp
   // Despite its name, this is the timeout of one connection attempt.
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, connect_timeout_ms);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, max_reconnect_backoff_ms);
+  // A restarted pod has a new IP address. By default gRPC would resolve its name again only after 30 s.
+  arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, max_reconnect_backoff_ms);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, keep_alive_ms);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, keep_alive_timeout_ms);
   // Keep pinging on an idle watch. The default stops after two pings.

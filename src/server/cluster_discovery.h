@@ -1,0 +1,23 @@
+// Runs the discovery protocol (pki/discovery.h) for the nodes in cluster.discovery.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "config/config.h"
+#include "node/identity.h"
+#include "server/member_bootstrap.h"
+
+namespace hansa::server {
+
+// Blocks until this machine has joined the cluster of the listed nodes or has created it, and has written its cluster
+// directory. Fails with ErrorCode::cancelled when `stop` returns true.
+// REQUIRES: cluster.discovery is set, the data directory is locked, and the machine is in no cluster.
+Result<void> discover_cluster(const ClusterEnvironment& environment, const config::Config& config,
+                              const node::Identity& identity, const std::function<bool()>& stop);
+
+// Returns a member's reply to a query. Fails with ErrorCode::denied if it does not have the query's secret. Blocks.
+Result<std::string> reply_as_member(io::Disk& disk, const config::Config& config, std::string_view query);
+
+}  // namespace hansa::server
