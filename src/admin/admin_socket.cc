@@ -267,6 +267,10 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
     answer = co_await answer_auth(management, command.substr(auth_prefix.size()));
   } else if (command.starts_with(cluster_prefix)) {
     answer = co_await answer_cluster(command.substr(cluster_prefix.size()), services);
+  } else if (const auto verb = services.verbs.find(command.substr(0, command.find(' ')));
+             verb != services.verbs.end()) {
+    const auto text = co_await verb->second(command.substr(std::min(command.size(), verb->first.size() + 1)));
+    answer = text ? "answer " + *text + "\n" : "error " + text.error().message + "\n";
   }
   auto write = [fd = socket.get(), answer] { send_all(fd, answer); };
   co_await io::blocking(io::Pool::metadata, std::move(write));

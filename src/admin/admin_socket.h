@@ -8,6 +8,7 @@
 //   cluster VERB [ARGUMENT]
 //   sync status | sync run [TARGET]
 //   auth REQUEST             see account_verbs.h
+//   WORD [ARGUMENT]          see verbs.h
 //
 // The server responds with these lines and closes the connection:
 //   progress BLOBS BYTES     scrub progress, at most a few lines per second
@@ -31,6 +32,7 @@
 #include <memory>
 #include <string>
 
+#include "admin/verbs.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "io/scope.h"
@@ -67,6 +69,7 @@ struct AdminServices {
   Logger* audit = nullptr;  // The audit log, or null.
   // Handles "cluster VERB ARGUMENT" and returns one line of text.
   std::function<io::Task<Result<std::string>>(std::string verb, std::string argument)> cluster;
+  Verbs verbs = {};
 };
 
 // Handles the request on `connection` and closes it.

@@ -369,6 +369,7 @@ Result<void> Application::open_admin_socket() {
                            .cluster = [this](std::string verb, std::string argument) {
                              return cluster_command(std::move(verb), std::move(argument));
                            }});
+  admin_services_->verbs = extensions_->admin_verbs();
   auto control = admin::AdminSocket::open(directory_);
   if (!control) {  // Some file systems do not support Unix sockets.
     log_.error("failed to open the admin socket; hansa scrub, gc, backup and cluster cannot reach this server",

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "admin/verbs.h"
 #include "api/route.h"
 #include "auth/audit.h"
 #include "base/log.h"
@@ -35,7 +36,8 @@ class Extension {
   virtual Result<void> start(const config::Config& config) = 0;
   // Applies the settings that can change at run time. After an error the previous settings must still be in effect.
   virtual Result<void> reload(const config::Config& /*fresh*/) { return {}; }
-  // These two are called once, after start().
+  // These three are called once, after start().
+  virtual admin::Verbs admin_verbs() { return {}; }
   virtual std::vector<api::Route> routes() { return {}; }
   virtual void add_metrics(metrics::Registry& /*registry*/) {}
   // Ends background work and releases leases, also if start() failed or was not called. All requests have ended, and

@@ -30,6 +30,12 @@ bool Extensions::reload(const config::Config& fresh) {
   return all_applied;
 }
 
+admin::Verbs Extensions::admin_verbs() {
+  admin::Verbs verbs;
+  for (const auto& extension : all_) verbs.merge(extension->admin_verbs());
+  return verbs;
+}
+
 std::vector<api::Route> Extensions::routes() {
   std::vector<api::Route> routes;
   for (const auto& extension : all_) std::ranges::move(extension->routes(), std::back_inserter(routes));

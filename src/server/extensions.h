@@ -18,6 +18,7 @@ class Extensions {
   Result<void> start(const config::Config& config);
   // Logs each error and goes on with the next extension. Returns false if there was one.
   bool reload(const config::Config& fresh);
+  admin::Verbs admin_verbs();
   std::vector<api::Route> routes();
   void add_metrics(metrics::Registry& registry);
   void stop();
