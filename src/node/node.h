@@ -206,7 +206,8 @@ struct Options {
   std::function<void()> displaced = nullptr;
   // The node serves `hansa restore`. It accepts the catalog of an unfinished restore and runs no background jobs.
   bool restoring = false;
-  bool search = false;  // Keeps a search index in <root>/search.db.
+  bool search = false;        // Keeps a search index in <root>/search.db.
+  bool search_scans = false;  // Search also reports the results of vulnerability scans.
   std::optional<ClusterOptions> cluster;
   std::optional<BucketOptions> bucket;
   std::optional<MirrorOptions> mirror;
