@@ -5,6 +5,8 @@
 
 #if defined(__x86_64__)
 #include <immintrin.h>
+#elif defined(__aarch64__)
+#include <sys/auxv.h>
 #endif
 
 namespace hansa::blob {
@@ -28,6 +30,13 @@ constexpr std::array<std::array<std::uint32_t, 256>, 8> make_tables() {
 }
 constexpr auto tables = make_tables();
 
+std::uint64_t word_at(const std::byte* from) {
+  std::uint64_t word = 0;
+  std::memcpy(&word, from, 8);
+  return word;
+}
+
+#if defined(__x86_64__)
 // Combines checksums of blocks that were computed in parallel. Appending zero bytes is linear over GF(2), so its effect
 // can be tabulated with one table per checksum byte.
 using ShiftTable = std::array<std::array<std::uint32_t, 256>, 4>;
@@ -53,17 +62,10 @@ ShiftTable make_shift(std::size_t length) {
   return shift;
 }
 
-#if defined(__x86_64__)
 constexpr std::size_t block = 1024;  // Bytes per stream and round.
 
 std::uint32_t apply(const ShiftTable& shift, std::uint32_t crc) {
   return shift[0][crc & 0xff] ^ shift[1][crc >> 8 & 0xff] ^ shift[2][crc >> 16 & 0xff] ^ shift[3][crc >> 24];
-}
-
-std::uint64_t word_at(const std::byte* from) {
-  std::uint64_t word = 0;
-  std::memcpy(&word, from, 8);
-  return word;
 }
 
 // Interleaves three streams to hide the instruction's three-cycle latency.
@@ -92,6 +94,15 @@ __attribute__((target("sse4.2"))) std::uint32_t crc32c_sse42(ConstBytes data, st
   }
   return ~static_cast<std::uint32_t>(crc);
 }
+#elif defined(__aarch64__)
+__attribute__((target("crc"))) std::uint32_t crc32c_armv8(ConstBytes data, std::uint32_t so_far) {
+  std::uint32_t crc = ~so_far;
+  const std::byte* at = data.data();
+  std::size_t left = data.size();
+  for (; left >= 8; at += 8, left -= 8) crc = __builtin_arm_crc32cd(crc, word_at(at));
+  for (; left > 0; ++at, --left) crc = __builtin_arm_crc32cb(crc, std::to_integer<unsigned char>(*at));
+  return ~crc;
+}
 #endif
 
 }  // namespace
@@ -101,9 +112,7 @@ std::uint32_t crc32c_portable(ConstBytes data, std::uint32_t so_far) {
   const std::byte* at = data.data();
   std::size_t left = data.size();
   for (; left >= 8; at += 8, left -= 8) {
-    std::uint64_t word = 0;
-    std::memcpy(&word, at, 8);
-    word ^= crc;
+    const std::uint64_t word = word_at(at) ^ crc;
     crc = 0;
     for (std::size_t i = 0; i < 8; ++i) crc ^= tables[7 - i][word >> (8 * i) & 0xff];
   }
@@ -115,6 +124,9 @@ std::uint32_t crc32c(ConstBytes data, std::uint32_t so_far) {
 #if defined(__x86_64__)
   static const bool fast = __builtin_cpu_supports("sse4.2") != 0;
   if (fast) return crc32c_sse42(data, so_far);
+#elif defined(__aarch64__)
+  static const bool fast = (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  if (fast) return crc32c_armv8(data, so_far);
 #endif
   return crc32c_portable(data, so_far);
 }
