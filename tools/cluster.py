@@ -283,6 +283,7 @@ class Cluster:
     """The nodes in one directory. Their state is saved in cluster.json for later commands."""
     node_class = Node
     servers = ()  # the store servers that the cluster runs
+    program = None  # another binary of Hansa for the nodes that start from now on
 
     def __init__(self, directory, report=lambda text: None):
         self.directory, self.report = pathlib.Path(directory).absolute(), report
@@ -320,7 +321,8 @@ class Cluster:
     # --- up ---
 
     def binaries(self):
-        return binaries()
+        hansa, etcd = binaries()
+        return self.program or hansa, etcd
 
     def prepare(self, count, extra=None, node_class=None):
         """Creates the directory and the configuration files without starting any process."""
@@ -346,7 +348,7 @@ class Cluster:
 
     def init_cluster(self):
         """Runs `hansa cluster init` on the first node and records the join URL."""
-        hansa, _ = binaries()
+        hansa, _ = self.binaries()
         node = self.nodes[0]
         done = subprocess.run([str(hansa), 'cluster', 'init', str(node.config)], capture_output=True, text=True,
                               timeout=START_SECONDS, stdin=subprocess.DEVNULL)
@@ -471,7 +473,7 @@ class BucketCluster(Cluster):
         return cluster
 
     def binaries(self):
-        return hansa_binary(), ''
+        return self.program or hansa_binary(), ''
 
     def as_state(self):
         return super().as_state() | {'servers': {server.name: server.ports for server in self.servers}}

@@ -1,6 +1,7 @@
 // Tests startup, shutdown and crash recovery of a whole node.
 #include <functional>
 
+#include "catalog/records/format_record.h"
 #include "node/testing/fixture.h"
 
 namespace hansa::node::testing {
@@ -131,6 +132,26 @@ void write_file(Fixture& fixture, const std::string& path, const std::string& te
   EXPECT_TRUE(file->truncate(0));
   EXPECT_TRUE(file->write(0, as_bytes(text)));
   EXPECT_TRUE(file->sync());
+}
+
+TEST(NodeTest, NewerFormatStopsTheStart) {
+  Fixture fixture;
+  const std::string before = read_file(fixture, "/data/disk.json");
+  catalog::FormatRecord newer;
+  newer.number = catalog::newest_format + 1;
+  ASSERT_TRUE(fixture.run(fixture.node->catalog().submit([newer](const catalog::Planning& p) -> Result<catalog::Plan> {
+    return catalog::Plan{meta::Commit{p.operation, {}, {{std::string(catalog::format_key), encode(newer), 0}}, {}}, {}};
+  })));
+  fixture.stop();
+  const auto refusal = [&fixture] {
+    const auto started = fixture.try_start();
+    return started ? "" : started.error().message;
+  };
+  EXPECT_TRUE(refusal().contains("/data/disk.json has format " + std::to_string(newer.number)));
+  // After a crash, only the metadata has the new format.
+  write_file(fixture, "/data/disk.json", before);
+  EXPECT_TRUE(refusal().contains("the metadata has format " + std::to_string(newer.number)));
+  EXPECT_EQ(read_file(fixture, "/data/disk.json"), before);
 }
 
 TEST(NodeTest, IdentityThatCannotBeReadStopsTheStart) {

@@ -8,7 +8,6 @@ import contextlib
 import http.client
 import os
 import random
-import re
 import threading
 import time
 
@@ -17,6 +16,7 @@ import pytest
 import cluster_testing as ct
 import conformance
 import hansa_testing as ht
+from rolling_client import Client
 
 RESTARTS = int(os.environ.get('HANSA_RESTARTS') or (12 if ht.FULL else 3))
 EVERY = 5.0  # seconds from one restart to the next
@@ -143,55 +143,3 @@ class RollingRestart(ct.SharedCluster):
             self.assertIsNone(client.error, f'{client.error}\n{self.cluster.log()}')
             self.assertGreaterEqual(client.done, images)
         print(f'{sum(c.done for c in clients)} images, the slowest request took {max(c.slowest for c in clients):.1f} s')
-
-
-class Client(threading.Thread):
-    """Pushes and pulls images through the load balancer without retries. One layer of each is uploaded in chunks."""
-
-    def __init__(self, number, port, pause=0.0, part=50_000):
-        super().__init__(daemon=True)
-        self.repository, self.port, self.pause, self.part = f'rolling/r{number}-{part}', port, pause, part
-        self.rng, self.stopping, self.error = random.Random(number), threading.Event(), None
-        self.done, self.slowest = 0, 0.0
-
-    def run(self):
-        try:
-            while not self.stopping.is_set():
-                self.image(f'v{self.done}')
-                self.done += 1
-        except (AssertionError, OSError, http.client.HTTPException) as error:
-            self.error = f'{self.repository} v{self.done}: {type(error).__name__} {error}'
-
-    def expect(self, status, method, path, body=None, headers=None):
-        began = time.monotonic()
-        node = ct.Node(f'http://127.0.0.1:{self.port}', 60.0)
-        try:
-            return node.expect(status, method, path, body, headers)
-        finally:
-            node.close()
-            self.slowest = max(self.slowest, time.monotonic() - began)
-
-    def image(self, tag):
-        layers = [self.rng.randbytes(size) for size in (5_000, 200_000)]
-        config = b'{}'
-        for blob in (config, layers[0]):
-            self.expect(201, 'POST', f'/v2/{self.repository}/blobs/uploads/?digest={ht.sha256(blob)}', blob, ht.OCTETS)
-        self.upload_in_chunks(layers[1], self.part)
-        manifest = ct.json.dumps(ct.manifest_of(config, layers)).encode()
-        self.expect(201, 'PUT', f'/v2/{self.repository}/manifests/{tag}', manifest, {'Content-Type': ht.OCI_MANIFEST})
-        pulled = self.expect(200, 'GET', f'/v2/{self.repository}/manifests/{tag}', None, {'Accept': ht.OCI_MANIFEST})
-        assert pulled.body == manifest, f'{tag} resolves to the wrong manifest'
-        for blob in (config, *layers):
-            response = self.expect(200, 'GET', f'/v2/{self.repository}/blobs/{ht.sha256(blob)}')
-            assert response.body == blob, f'wrong content for {ht.sha256(blob)}'
-
-    def upload_in_chunks(self, data, part):
-        path = lambda response: re.sub(r'^https?://[^/]+', '', response.headers['Location'])  # noqa: E731
-        at = path(self.expect(202, 'POST', f'/v2/{self.repository}/blobs/uploads/'))
-        for offset in range(0, len(data), part):
-            chunk = data[offset:offset + part]
-            span = f'{offset}-{offset + len(chunk) - 1}'
-            at = path(self.expect(202, 'PATCH', at, chunk, {**ht.OCTETS, 'Content-Range': span}))
-            time.sleep(self.pause)
-        separator = '&' if '?' in at else '?'
-        self.expect(201, 'PUT', f'{at}{separator}digest={ht.sha256(data)}', b'', ht.OCTETS)

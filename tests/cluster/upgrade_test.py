@@ -1,0 +1,111 @@
+"""Tests docs/how-to/upgrade.md: a rolling upgrade and a roll-back fail no request, and a newer format is refused.
+
+HANSA_PREVIOUS_BINARY: the version to upgrade from and to go back to. Without it, each node restarts once as it is.
+"""
+import json
+import os
+import pathlib
+
+import pytest
+
+import bucket_testing as bt
+import cluster_testing as ct
+import hansa_testing as ht
+from rolling_client import Client
+
+CURRENT = ht.BINARY.resolve()
+PREVIOUS = pathlib.Path(os.environ.get('HANSA_PREVIOUS_BINARY') or CURRENT).resolve()
+# The delay is two health checks of the load balancer.
+SETTINGS = {'cluster': {'stopDelay': '2s'}, 'extensions': {'search': {'enable': True}}}
+
+
+def version_of(program):
+    return ht.run(program, 'version').stdout.split()[1]
+
+
+@pytest.mark.slow
+class RollingUpgrade(ct.TestCase):
+    def test_cluster_on_disks_fails_no_request(self):
+        self.upgrade(ct.DisposableCluster(self.directory / 'cluster', extra=SETTINGS))
+
+    def test_cluster_on_a_bucket_fails_no_request(self):
+        self.upgrade(bt.Cluster(self.directory / 'cluster', extra=bt.Store().config() | SETTINGS))
+
+    def upgrade(self, cluster):
+        self.addCleanup(cluster.stop)
+        cluster.tool.program = PREVIOUS
+        cluster.begin()
+        with ct.Balancer(self.directory, cluster.urls, health_checks=True) as balancer:
+            clients = [Client(number, balancer.port, pause=0.1) for number in range(2)]
+            for client in clients:
+                client.start()
+            try:
+                for program in dict.fromkeys([CURRENT, PREVIOUS]):
+                    for node in cluster.nodes:
+                        self.replace(cluster, node, program)
+                        self.await_images(cluster, clients)
+                    self.check_status(cluster, program)
+            finally:
+                for client in clients:
+                    client.stopping.set()
+                for client in clients:
+                    client.join(90)
+        self.check_images(cluster, clients)
+        if PREVIOUS == CURRENT:
+            self.assertIn('format', cluster.hansa('cluster', 'raise-format', cluster.nodes[0].config).stdout)
+
+    def replace(self, cluster, node, program):
+        cluster.wait(lambda: cluster.hansa('cluster', 'may-stop', node.config, check=False).returncode == 0, 90,
+                     f'node {node.number} may stop', pause=0.25)
+        cluster.terminate(node.number)
+        cluster.tool.program = program
+        cluster.start(node.number)
+        self.assertEqual(pathlib.Path(f'/proc/{node.pid}/exe').resolve(), program)
+
+    def await_images(self, cluster, clients):
+        """Waits until each client has pushed and pulled a whole image with this mixture of versions."""
+        goals = [client.done + 2 for client in clients]
+        cluster.wait(lambda: all(client.error or client.done >= goal for client, goal in zip(clients, goals)), 120,
+                     'the clients make progress')
+        for client in clients:
+            self.assertIsNone(client.error, cluster.log())
+
+    def check_status(self, cluster, program):
+        def is_finished():
+            status = json.loads(cluster.hansa('cluster', 'status', '--json', cluster.nodes[0].config).stdout)
+            return [member['version'] for member in status['members']] == [version_of(program)] * len(cluster.nodes)
+        cluster.wait(is_finished, 120, 'the cluster is healthy, and all members have the version', pause=0.25)
+
+    def check_images(self, cluster, clients):
+        """Checks that the final version serves what each mixture of versions has acknowledged."""
+        readers = cluster.clients(30.0)
+        for client in clients:
+            self.assertIsNone(client.error, cluster.log())
+            for number in range(client.done):
+                reader, path = readers[number % len(readers)], f'/v2/{client.repository}/manifests/v{number}'
+                for layer in json.loads(reader.expect(200, 'GET', path, None, {'Accept': ht.OCI_MANIFEST}).body)['layers']:
+                    reader.blob(client.repository, layer['digest'])
+        for reader in readers:
+            reader.close()
+        print(f'{sum(client.done for client in clients)} images, the slowest request took '
+              f'{max(client.slowest for client in clients):.1f} s')
+
+
+class Formats(ht.TestCase):
+    def test_data_directory_of_a_newer_format_is_refused_and_not_changed(self):
+        server = self.server()
+        server.push_image('app', 'v1')
+        self.assertIn('format: 1\n', bt.hansa(server, 'cluster', 'status').stdout)
+        self.assertIn('already has format 1', bt.hansa(server, 'cluster', 'raise-format').stdout)
+        server.stop()
+        identity = server.root / 'disk.json'
+        identity.write_text(json.dumps(json.loads(identity.read_text()) | {'format': 2}))
+
+        def content():
+            return {file: file.read_bytes() for file in server.root.rglob('*') if file.is_file()}
+        before = content()
+        for command in ('serve', 'scrub'):
+            refused = bt.hansa(server, command, check=False)
+            self.assertEqual(refused.returncode, 1)
+            self.assertIn('disk.json has format 2, but this version supports formats up to 1; upgrade Hansa', refused.stderr)
+            self.assertEqual(content(), before)
