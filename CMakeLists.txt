@@ -41,6 +41,7 @@ include(cmake/modules.cmake)
 hansa_add_modules(tools/modules.txt)
 include(cmake/search_schema.cmake)
 include(cmake/ui.cmake)
+include(cmake/install.cmake)
 
 # These modules are not on the path of a client request. Optimising them for size saves compile time and memory.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")

@@ -1,0 +1,71 @@
+"""The input of all packages: one binary, and what can be learned from it."""
+import dataclasses
+import datetime
+import os
+import pathlib
+import subprocess
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+SUMMARY = 'registry for container images and other OCI artifacts'
+
+
+class PackagingError(Exception):
+    """An error that the user can fix. The message explains how."""
+
+
+def run(*command, cwd=None, env=None, check=True):
+    """Returns the standard output of a command."""
+    words = [str(word) for word in command]
+    try:
+        done = subprocess.run(words, cwd=cwd, env=os.environ | {'LC_ALL': 'C'} | (env or {}), capture_output=True,
+                              text=True, check=False)
+    except OSError as error:
+        raise PackagingError(f'failed to run {words[0]}: {error.strerror}') from None
+    if check and done.returncode != 0:
+        raise PackagingError(f'{" ".join(words)} failed:\n{done.stderr}')
+    return done.stdout
+
+
+def template(name, **values):
+    """Returns a file of this directory, with each @NAME@ replaced."""
+    text = (ROOT / 'packaging' / name).read_text()
+    for key, value in values.items():
+        text = text.replace(f'@{key.upper()}@', str(value))
+    return text
+
+
+def source_time():
+    """Returns the time of all packaged files (https://reproducible-builds.org/specs/source-date-epoch/)."""
+    if epoch := os.environ.get('SOURCE_DATE_EPOCH'):
+        return int(epoch)
+    try:
+        return int(run('git', 'log', '-1', '--format=%ct', cwd=ROOT))
+    except PackagingError:  # The sources are not a clone.
+        return int((ROOT / 'CHANGELOG.md').stat().st_mtime)
+
+
+@dataclasses.dataclass(frozen=True)
+class Release:
+    binary: pathlib.Path
+    version: str
+    time: int  # Seconds since the epoch.
+
+    @classmethod
+    def of(cls, binary):
+        return cls(binary, run(binary, 'version').split()[1], source_time())
+
+    @property
+    def date(self):
+        return datetime.datetime.fromtimestamp(self.time, datetime.timezone.utc)
+
+    @property
+    def timestamp(self):
+        return self.date.strftime('%Y-%m-%dT%H:%M:%SZ')
+
+
+def architecture():
+    """Returns amd64 or arm64, which mean the same to Debian and to OCI. Packages are built where they can run."""
+    name = run('dpkg', '--print-architecture').strip()
+    if name not in ('amd64', 'arm64'):
+        raise PackagingError(f'packages are built on amd64 or arm64, but this machine is {name}')
+    return name
