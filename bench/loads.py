@@ -15,6 +15,28 @@ SLICE = 1 * MIB
 IMAGES, LAYERS, SMALL_LAYER = 20, 10, 4096
 
 
+def create(url, count, request, seconds, connections, definitions=''):
+    """Sends `count` requests that must all create something. `request` is Lua code that returns request number `n`."""
+    with tempfile.NamedTemporaryFile('w', suffix='.lua') as script:
+        script.write(f'''{definitions}
+local n, answered = -2, 0  -- wrk calls request() once without sending it
+response = function(status)
+  if status == 200 then return end
+  if status ~= 201 then os.exit(1) end
+  answered = answered + 1
+  if answered == {count} then os.exit(0) end
+end
+request = function()
+  n = n + 1
+  if n >= {count} then return wrk.format("GET", "/v2/") end
+  {request}
+end
+''')
+        script.flush()
+        subprocess.run(['wrk', '-t1', f'-c{connections}', f'-d{seconds}s', '--timeout', '120s', '-s', script.name, url],
+                       capture_output=True, check=True)
+
+
 def wrk(peer, path, seconds, script=None, connections=CONNECTIONS):
     """Runs a closed loop with an optional Lua `script`. Returns CPU µs per request and requests per second."""
     command = ['wrk', '-t1', f'-c{connections}', f'-d{seconds}s', '--timeout', '30s', '-H', f'Accept: {ht.OCI_MANIFEST}']

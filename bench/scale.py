@@ -40,24 +40,12 @@ def tag(number):
     return f't{number:07}'
 
 
-def put_script(repository, count):
-    """Returns a wrk script that pushes distinct manifests, each with its own tag."""
+def put_request(repository):
+    """Returns Lua code that pushes a distinct manifest with its own tag."""
     config, layer = b'{}', b'a layer'
     head, rest = loads.manifest(config, [layer], annotations={'number': '@'}).decode().split('@')
-    return f'''local n, answered = -2, 0  -- wrk calls request() once without sending it
-response = function(status)
-  if status == 200 then return end
-  if status ~= 201 then os.exit(1) end
-  answered = answered + 1
-  if answered == {count} then os.exit(0) end
-end
-request = function()
-  n = n + 1
-  if n >= {count} then return wrk.format("GET", "/v2/") end
-  local body = [==[{head}]==] .. n .. [==[{rest}]==]
-  return wrk.format("PUT", string.format("/v2/{repository}/manifests/t%07d", n), {{["Content-Type"] = "{ht.OCI_MANIFEST}"}}, body)
-end
-'''
+    return f'''local body = [==[{head}]==] .. n .. [==[{rest}]==]
+  return wrk.format("PUT", string.format("/v2/{repository}/manifests/t%07d", n), {{["Content-Type"] = "{ht.OCI_MANIFEST}"}}, body)'''
 
 
 @contextlib.contextmanager
@@ -88,10 +76,7 @@ def data_set(count, directory):
         for repository, tags in ((SMALL, PAGE), (LARGE, count)):
             for blob in (b'{}', b'a layer'):
                 server.push_blob(repository, blob)
-            script = directory / 'put.lua'
-            script.write_text(put_script(repository, tags))
-            subprocess.run(['wrk', '-t1', '-c16', f'-d{SET_SECONDS}s', '--timeout', '60s', '-s', str(script), f'http://127.0.0.1:{server.port}/'],
-                           capture_output=True, text=True, check=True)
+            loads.create(f'http://127.0.0.1:{server.port}/', tags, put_request(repository), SET_SECONDS, 16)
             last = server.request('GET', f'/v2/{repository}/manifests/{tag(tags - 1)}')
             if last.status != 200:
                 raise SystemExit(f'failed to build the data set: {last.status} {last.body[:200]}')

@@ -8,7 +8,6 @@ import contextlib
 import json
 import os
 import statistics
-import subprocess
 import time
 
 import hansa_testing as ht
@@ -53,42 +52,28 @@ def lua_list(texts):
     return '{' + ', '.join(f'[==[{text}]==]' for text in texts) + '}'
 
 
-def send(peer, directory, count, request):
-    """Sends `count` requests that must all create something. `request` is Lua code that returns number `n`."""
+def send(peer, count, request):
+    """Like loads.create(), with the catalog's content defined for `request`."""
     manifests = [loads.manifest(CONFIGS[n % len(CONFIGS)], [BASE_LAYER, TOP_LAYERS[n % len(TOP_LAYERS)]],
                                 annotations={'org.opencontainers.image.description': 'Application @'}).decode()
                  for n in range(len(CONFIGS) * len(TOP_LAYERS))]
-    script = directory / 'load.lua'
-    script.write_text(f'''local configs, tops = {lua_list(map(ht.sha256, CONFIGS))}, {lua_list(map(ht.sha256, TOP_LAYERS))}
+    definitions = f'''local configs, tops = {lua_list(map(ht.sha256, CONFIGS))}, {lua_list(map(ht.sha256, TOP_LAYERS))}
 local manifests = {lua_list(manifests)}
 local function pick(list, n) return list[n % #list + 1] end
 local function path(n) return string.format("/v2/team%d/app%d", n % 100, n) end
-local n, answered = -2, 0  -- wrk calls request() once without sending it
-response = function(status)
-  if status == 200 then return end
-  if status ~= 201 then os.exit(1) end
-  answered = answered + 1
-  if answered == {count} then os.exit(0) end
-end
-request = function()
-  n = n + 1
-  if n >= {count} then return wrk.format("GET", "/v2/") end
-  {request}
-end
-''')
-    subprocess.run(['wrk', '-t1', '-c32', f'-d{LOAD_SECONDS}s', '--timeout', '120s', '-s', str(script), peer.url],
-                   capture_output=True, check=True)
+'''
+    loads.create(peer.url, count, request, LOAD_SECONDS, loads.CONNECTIONS, definitions)
 
 
-def fill(peer, directory, count):
+def fill(peer, count):
     """Pushes a base image, and `count` repositories that each have one image of their own on top of it."""
     for blob in (BASE_CONFIG, BASE_LAYER, *TOP_LAYERS, *CONFIGS):
         peer.push('base', blob)
     peer.push_manifest('base', 'latest', loads.manifest(BASE_CONFIG, [BASE_LAYER]))
     for digest in ('pick(configs, n)', 'pick(tops, n)', f'"{ht.sha256(BASE_LAYER)}"'):
-        send(peer, directory, count,
+        send(peer, count,
              f'return wrk.format("POST", path(n) .. "/blobs/uploads/?from=base&mount=" .. {digest}, nil, "")')
-    send(peer, directory, count,
+    send(peer, count,
          f'return wrk.format("PUT", path(n) .. "/manifests/v" .. n % 50, {{["Content-Type"] = "{ht.OCI_MANIFEST}"}}, '
          '(pick(manifests, n):gsub("@", n)))')
 
@@ -126,7 +111,7 @@ def measure_zot(directory):
     (directory / 'zot.json').write_text(json.dumps(config))
     peer = peers.Peer('zot', port, ['eatmydata', os.environ['ZOT_SEARCH_BIN'], 'serve', directory / 'zot.json'])
     try:
-        fill(peer, directory, SMALL)
+        fill(peer, SMALL)
         return latencies(peer)
     finally:
         peer.stop()
@@ -151,7 +136,7 @@ def load_hansa(directory, count):
     """Returns a data directory that has the catalog, but no search index yet."""
     root = directory / f'data-{count}'
     with scale.unsynced(directory / f'load-{count}', root=root) as server:
-        fill(peers.Peer('hansa', server.port, None, server=server), directory, count)
+        fill(peers.Peer('hansa', server.port, None, server=server), count)
     return root
 
 
