@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "accounts/account_edit.h"
+#include "accounts/batches.h"
 #include "accounts/stored.h"
 #include "accounts/times.h"
 #include "base/bytes.h"
@@ -150,17 +151,10 @@ io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
 
 io::Task<Result<std::size_t>> ApiKeys::add_imported(std::string user, std::vector<std::string> groups,
                                                     std::vector<ApiKeyRecord> records) {
-  std::size_t total = 0;
-  for (std::size_t first = 0; first < records.size(); first += max_keys_per_edit) {
-    const auto batch = std::span(records).subspan(first, std::min(max_keys_per_edit, records.size() - first));
-    std::size_t added = 0;
-    catalog::Planner planner = [&](const catalog::Planning& planning) {
-      return plan_import_keys(planning, user, groups, batch, added);
-    };
-    HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
-    total += added;
-  }
-  co_return total;
+  const auto plan = [&](const catalog::Planning& planning, std::span<const ApiKeyRecord> batch, std::size_t& added) {
+    return plan_import_keys(planning, user, groups, batch, added);
+  };
+  co_return co_await add_in_batches<ApiKeyRecord>(catalog_, records, max_keys_per_edit, plan);
 }
 
 io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::read_key(const ReadPoint& point, std::string id) {

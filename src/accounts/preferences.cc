@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "accounts/batches.h"
 #include "accounts/stored.h"
 
 namespace hansa::accounts {
@@ -109,15 +110,11 @@ io::Task<Result<std::size_t>> Preferences::add(std::string user, Marks marks) {
   std::size_t total = 0;
   for (const Mark mark : {Mark::star, Mark::bookmark}) {
     const std::span<const std::string> names(mark == Mark::star ? marks.stars : marks.bookmarks);
-    for (std::size_t first = 0; first < names.size(); first += marks_per_commit) {
-      const auto batch = names.subspan(first, std::min(marks_per_commit, names.size() - first));
-      std::size_t added = 0;
-      catalog::Planner planner = [&](const catalog::Planning& planning) {
-        return plan_add_marks(planning, user, mark, batch, added);
-      };
-      HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
-      total += added;
-    }
+    const auto plan = [&](const catalog::Planning& planning, std::span<const std::string> batch, std::size_t& added) {
+      return plan_add_marks(planning, user, mark, batch, added);
+    };
+    HANSA_CO_TRY(const std::size_t count, co_await add_in_batches(catalog_, names, marks_per_commit, plan));
+    total += count;
   }
   co_return total;
 }
