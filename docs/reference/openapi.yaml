@@ -1,0 +1,496 @@
+openapi: 3.0.3
+info:
+  title: Hansa
+  version: 0.1.0
+  description: |
+    The routes that Hansa adds to the OCI distribution specification. Every node of a cluster serves all of them.
+    api.md describes the registry routes and the browser login, and search.md the GraphQL API.
+    Later versions may add fields to a response.
+  license: {name: Apache-2.0}
+servers:
+  - url: http://localhost:5000
+security: [{password: []}, {token: []}, {session: []}, {}]
+tags:
+  - {name: health, description: Probes and metrics.}
+  - {name: status, description: For administrators and readers of the metrics.}
+  - {name: administration, description: For administrators.}
+  - {name: account, description: The caller's own identity and credentials.}
+
+paths:
+  /livez:
+    get:
+      operationId: live
+      tags: [health]
+      summary: Succeeds while the process runs, also during a long start.
+      security: []
+      responses:
+        '200': {$ref: '#/components/responses/Text'}
+  /readyz:
+    get:
+      operationId: ready
+      tags: [health]
+      summary: Succeeds while the node should receive requests.
+      security: []
+      parameters:
+        - {name: unready, in: query, description: The status to return instead of 503., schema: {type: integer, enum: [404]}}
+      responses:
+        '200': {$ref: '#/components/responses/Text'}
+        default: {$ref: '#/components/responses/Text'}
+  /startupz:
+    get:
+      operationId: started
+      tags: [health]
+      summary: Succeeds once the start has finished. Until then the text says what the node is waiting for.
+      security: []
+      responses:
+        '200': {$ref: '#/components/responses/Text'}
+        '503': {$ref: '#/components/responses/Text'}
+  /metrics:
+    get:
+      operationId: metrics
+      tags: [health]
+      summary: Prometheus metrics, if extensions.metrics is enabled. The path can be configured.
+      responses:
+        '200': {$ref: '#/components/responses/Text'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v2/_hansa/cluster:
+    get:
+      operationId: clusterStatus
+      tags: [status]
+      summary: The state of the cluster as this node sees it. A single node is a cluster of one.
+      responses:
+        '200':
+          description: The status.
+          content: {application/json: {schema: {$ref: '#/components/schemas/ClusterStatus'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/mirrors:
+    get:
+      operationId: mirrorStatus
+      tags: [status]
+      summary: The upstream registries, their periodic sync and the space that they use.
+      responses:
+        '200':
+          description: One entry for each upstream.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [upstreams]
+                properties:
+                  upstreams: {type: array, items: {$ref: '#/components/schemas/Upstream'}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/gc:
+    get:
+      operationId: collectionStatus
+      tags: [status]
+      summary: The schedule of garbage collection, and what this node has removed and scrubbed since it started.
+      responses:
+        '200':
+          description: The status.
+          content: {application/json: {schema: {$ref: '#/components/schemas/CollectionStatus'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v2/_hansa/cluster/{operation}:
+    post:
+      operationId: runClusterOperation
+      tags: [administration]
+      summary: Runs the `hansa cluster` command of the same name on this node.
+      parameters:
+        - name: operation
+          in: path
+          required: true
+          example: may-stop
+          schema:
+            type: string
+            enum: [drain, undrain, forget, may-stop, clear-alarm, checkpoint, raise-format, adopt, remove-originals]
+        - {name: member, in: query, description: 'A name or id. drain, undrain and forget need it.', schema: {type: string}}
+      responses:
+        '200':
+          description: A message, or the answer of may-stop.
+          content:
+            application/json:
+              schema:
+                oneOf:
+                  - {type: object, required: [message], properties: {message: {type: string}}}
+                  - type: object
+                    required: [may_stop]
+                    properties:
+                      id: {type: string}
+                      name: {type: string}
+                      may_stop: {type: boolean}
+                      reason: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/sessions:
+    get:
+      operationId: listAllSessions
+      tags: [administration]
+      summary: The sessions of all users, or of one.
+      parameters: &page
+        - $ref: '#/components/parameters/user'
+        - {name: n, in: query, description: The page size., schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {name: last, in: query, description: The field `next` of the previous page., schema: {type: string}}
+      responses:
+        '200': {$ref: '#/components/responses/Sessions'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: revokeSessions
+      tags: [administration]
+      summary: Ends one session, or all of a user. An unknown id gets 404.
+      parameters: &selection
+        - $ref: '#/components/parameters/user'
+        - {name: id, in: query, schema: {type: string}}
+      responses: &revoked
+        '200': {$ref: '#/components/responses/Revoked'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/admin/apikeys:
+    get:
+      operationId: listAllApiKeys
+      tags: [administration]
+      summary: The API keys of all users, or of one.
+      parameters: *page
+      responses:
+        '200': {$ref: '#/components/responses/ApiKeys'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: revokeApiKeys
+      tags: [administration]
+      summary: Revokes one key with the keys that it created, or all keys of a user. An unknown id gets 404.
+      parameters: *selection
+      responses: *revoked
+  /v2/_hansa/admin/signing-keys:
+    get:
+      operationId: listSigningKeys
+      tags: [administration]
+      summary: The keys that sign Hansa's own tokens.
+      responses: &signingKeys
+        '200': {$ref: '#/components/responses/SigningKeys'}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: rotateSigningKey
+      tags: [administration]
+      summary: Creates a new signing key.
+      parameters:
+        - {name: revoke, in: query, description: Invalidates all tokens., schema: {type: boolean, default: false}}
+      responses: *signingKeys
+
+  /v2/_hansa/me:
+    get:
+      operationId: describeCaller
+      tags: [account]
+      summary: The identity and the privileges of the caller.
+      responses:
+        '200':
+          description: The user is empty for an anonymous caller.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [user, groups, method, privileges]
+                properties:
+                  user: {type: string}
+                  groups: {type: array, items: {type: string}}
+                  method:
+                    type: string
+                    enum: [anonymous, htpasswd, ldap, api_key, session, bearer, workload, certificate]
+                  privileges:
+                    type: object
+                    properties: {account: {type: boolean}, status: {type: boolean}, admin: {type: boolean}}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_hansa/token:
+    get:
+      operationId: issueToken
+      tags: [account]
+      summary: Issues a short-lived token for the given scopes.
+      parameters:
+        - name: scope
+          in: query
+          example: ['repository:app:pull']
+          schema: {type: array, items: {type: string}}
+      responses:
+        '200':
+          description: Both token fields have the same value.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [token, access_token, expires_in]
+                properties:
+                  token: {type: string}
+                  access_token: {type: string}
+                  expires_in: {type: integer, description: In seconds.}
+        default: {$ref: '#/components/responses/Error'}
+  /zot/auth/sessions:
+    get:
+      operationId: listOwnSessions
+      tags: [account]
+      summary: The caller's sessions.
+      responses:
+        '200': {$ref: '#/components/responses/Sessions'}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: revokeOwnSession
+      tags: [account]
+      summary: Ends one of the caller's sessions.
+      parameters: &ownId
+        - {name: id, in: query, required: true, example: 0123abcd, schema: {type: string}}
+      responses: *revoked
+  /zot/auth/apikey:
+    get:
+      operationId: listOwnApiKeys
+      tags: [account]
+      summary: The caller's API keys.
+      responses:
+        '200': {$ref: '#/components/responses/ApiKeys'}
+        default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: createApiKey
+      tags: [account]
+      summary: Creates an API key. Only this response contains its secret.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {label: deployment, scopes: ['repository:app:pull']}
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                label: {type: string}
+                scopes: {type: array, items: {type: string}}
+                expirationDate: {type: string, format: date-time}
+      responses:
+        '201':
+          description: The new key.
+          content: {application/json: {schema: {$ref: '#/components/schemas/ApiKey'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: revokeOwnApiKey
+      tags: [account]
+      summary: Revokes one of the caller's keys, with the keys that it created.
+      parameters: *ownId
+      responses: *revoked
+
+components:
+  securitySchemes:
+    password: {type: http, scheme: basic, description: A user with a password or an API key.}
+    token: {type: http, scheme: bearer}
+    session:
+      type: apiKey
+      in: cookie
+      name: session
+      description: 'Requests must also have the header `X-ZOT-API-CLIENT: zot-ui`.'
+  parameters:
+    user: {name: user, in: query, example: alice, schema: {type: string}}
+  responses:
+    Text:
+      description: Plain text.
+      content: {text/plain: {schema: {type: string}}}
+    Error:
+      description: An error in the format of the distribution specification.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [errors]
+            properties:
+              errors:
+                type: array
+                items:
+                  type: object
+                  required: [code, message]
+                  properties:
+                    code: {type: string}
+                    message: {type: string}
+                    detail: {type: object, description: The field `description` says what to do.}
+    Revoked:
+      description: The number of revoked credentials. They are refused on every node from now on.
+      content: {application/json: {schema: {type: object, required: [revoked], properties: {revoked: {type: integer}}}}}
+    Sessions:
+      description: A page of sessions.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [sessions]
+            properties:
+              sessions: {type: array, items: {$ref: '#/components/schemas/Session'}}
+              next: {type: string, description: Present if there is another page.}
+    ApiKeys:
+      description: A page of keys.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [apiKeys]
+            properties:
+              apiKeys: {type: array, items: {$ref: '#/components/schemas/ApiKey'}}
+              next: {type: string, description: Present if there is another page.}
+    SigningKeys:
+      description: The current key and those whose tokens may still be valid.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [signingKeys]
+            properties:
+              signingKeys:
+                type: array
+                items:
+                  type: object
+                  required: [id, createdAt, current]
+                  properties:
+                    id: {type: string}
+                    createdAt: {type: string, format: date-time}
+                    current: {type: boolean}
+                    retiredAt: {type: string, format: date-time}
+  schemas:
+    Session:
+      type: object
+      required: [id, user, createdAt, expiresAt]
+      properties:
+        id: {type: string}
+        user: {type: string}
+        origin: {type: string, description: Where the user logged in.}
+        createdAt: {type: string, format: date-time}
+        expiresAt: {type: string, format: date-time}
+        userAgent: {type: string}
+        address: {type: string}
+        current: {type: boolean, description: The request was made with this session.}
+    ApiKey:
+      type: object
+      required: [uuid, user, label, scopes]
+      properties:
+        uuid: {type: string}
+        apiKey: {type: string, description: The secret. Present only when the key is created.}
+        user: {type: string}
+        origin: {type: string}
+        label: {type: string}
+        scopes: {type: array, items: {type: string}}
+        zotScopes: {type: array, items: {type: string}, description: The scopes of an imported key. They have no effect.}
+        parent: {type: string, description: The key that created this one.}
+        createdAt: {type: string, format: date-time}
+        expirationDate: {type: string, format: date-time, description: '0001-01-01T00:00:00Z means never.'}
+        lastUsed: {type: string, format: date-time}
+        isExpired: {type: boolean}
+        creatorUa: {type: string}
+        generatedBy: {type: string}
+    ClusterStatus:
+      type: object
+      required: [cluster, self, health, degraded, members]
+      properties:
+        cluster: {type: string}
+        self: {type: string, description: The id of the responding node.}
+        health: {type: string, enum: [healthy, degraded, down]}
+        degraded: {type: array, items: {type: string}, description: The current problems.}
+        drift:
+          type: array
+          description: The settings that differ between members.
+          items: {type: object, properties: {rule: {type: string}, groups: {type: array, items: {}}}}
+        revision: {type: integer, description: The newest known metadata revision.}
+        members: {type: array, items: {$ref: '#/components/schemas/Member'}}
+        under_replicated_blobs: {type: integer}
+        layout:
+          type: object
+          properties:
+            number: {type: integer}
+            members: {type: array, items: {type: string}, description: The members that store blobs.}
+            write_copies: {type: integer, description: The replicas that a push needs.}
+            revision: {type: integer}
+        balancing: {description: The clients that are not redirected to some members.}
+        metadata: {type: object, description: The state of the metadata store. Its fields depend on the store.}
+        voters: {type: object, description: The state of the managed etcd.}
+        bucket: {type: object, description: 'Replaces layout, voters, balancing and under_replicated_blobs on a bucket.'}
+        history: {type: object, description: The throughput of each member in the last ten minutes.}
+    Member:
+      type: object
+      required: [id, name, state, alive, version, may_stop]
+      properties:
+        id: {type: string}
+        name: {type: string}
+        url: {type: string}
+        peer: {type: string}
+        role: {type: string}
+        state: {type: string}
+        alive: {type: boolean}
+        in_layout: {type: boolean}
+        version: {type: string}
+        disk_total: {type: integer, description: In bytes.}
+        disk_available: {type: integer, description: In bytes.}
+        requests: {type: integer}
+        uploads: {type: integer}
+        sent: {type: integer, description: In bytes.}
+        received: {type: integer, description: In bytes.}
+        applied: {type: integer, description: The revision of the member's view.}
+        lag: {type: integer, description: In revisions.}
+        may_stop: {type: boolean}
+        may_stop_reason: {type: string}
+        watermark:
+          type: object
+          nullable: true
+          description: The member has all blobs up to this revision, apart from the exceptions.
+          properties:
+            layout: {type: integer}
+            revision: {type: integer}
+            exceptions: {type: integer}
+            exception_digests: {type: array, items: {type: string}, maxItems: 20}
+            full: {type: boolean}
+        repair:
+          type: object
+          properties:
+            pending: {type: integer}
+            pending_bytes: {type: integer}
+            fetched_bytes: {type: integer}
+            seconds_left: {type: number, nullable: true}
+    Upstream:
+      type: object
+      required: [name, onDemand]
+      properties:
+        name: {type: string}
+        onDemand: {type: boolean}
+        pollIntervalMs: {type: integer}
+        nextMs: {type: integer, description: The Unix time of the next round.}
+        last: {$ref: '#/components/schemas/SyncRound'}
+        running: {$ref: '#/components/schemas/SyncRound'}
+        usage:
+          type: object
+          properties:
+            bytes: {type: integer}
+            manifests: {type: integer}
+            limit: {type: integer, description: In bytes. 0 means none.}
+            keptBytes: {type: integer, description: The content that eviction may not remove.}
+            limitCanBeMet: {type: boolean}
+            partial: {type: boolean}
+    SyncRound:
+      type: object
+      nullable: true
+      properties:
+        startedMs: {type: integer}
+        finishedMs: {type: integer}
+        repositories: {type: integer}
+        copied: {type: integer}
+        unchanged: {type: integer}
+        skipped: {type: integer}
+        failed: {type: integer}
+        fetchedBytes: {type: integer}
+        retry: {type: boolean}
+        errors: {type: array, items: {type: string}, description: Empty unless the caller may read every repository.}
+    CollectionStatus:
+      type: object
+      required: [enabled, lastCycle]
+      properties:
+        enabled: {type: boolean}
+        dryRun: {type: boolean}
+        intervalMs: {type: integer}
+        delayMs: {type: integer}
+        window: {type: string}
+        lastCycle:
+          type: object
+          nullable: true
+          properties: {startedMs: {type: integer}, finishedMs: {type: integer}, error: {type: string}}
+        removedRecords: {type: integer}
+        removedBlobs: {type: integer}
+        expiredTags: {type: integer}
+        scrub:
+          type: object
+          properties: {verifiedBytes: {type: integer}, corruptBlobs: {type: integer}, missingBlobs: {type: integer}}

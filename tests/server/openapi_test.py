@@ -1,0 +1,88 @@
+"""Compares docs/reference/openapi.yaml with the OpenAPI schema, the routes in the source code and a real server."""
+import contextlib
+import json
+import pathlib
+import re
+import urllib.parse
+
+import jsonschema
+import yaml
+
+import hansa_testing as ht
+import mirror_testing as mt
+
+DOCUMENT = yaml.safe_load((ht.ROOT / 'docs/reference/openapi.yaml').read_text())
+OPENAPI_SCHEMA = pathlib.Path('/usr/share/openapi-specification/schemas/v3.0/schema.json')
+# These serve the files of the web UI and the other nodes.
+NOT_FOR_CLIENTS = {'/v2/_hansa/assets/', '/v2/_hansa/join', '/v2/_hansa/peer/'}
+METHOD_ORDER = ['post', 'put', 'get', 'delete']  # So that the lists have entries.
+
+
+def strict(node):
+    """Resolves references and translates to JSON Schema. An object that lists properties may then have no others."""
+    if isinstance(node, list):
+        return [strict(item) for item in node]
+    if not isinstance(node, dict):
+        return node
+    if '$ref' in node:
+        _, _, kind, name = node['$ref'].split('/')
+        return strict(DOCUMENT['components'][kind][name])
+    result = {key: strict(value) for key, value in node.items()}
+    if 'properties' in node:
+        result.setdefault('additionalProperties', False)
+    if node.get('nullable'):
+        result['type'] = [node['type'], 'null']
+    return result
+
+
+def example_request(path, operation):
+    """Returns the target, the body and the headers that the examples of an operation describe."""
+    examples = [parameter for parameter in operation.get('parameters', []) if 'example' in parameter]
+    path = path.format(**{p['name']: p['example'] for p in examples if p['in'] == 'path'})
+    query = urllib.parse.urlencode({p['name']: p['example'] for p in examples if p['in'] == 'query'}, doseq=True)
+    target = f'{path}?{query}' if query else path
+    for media_type, content in operation.get('requestBody', {}).get('content', {}).items():
+        example = content['example']
+        return target, example if isinstance(example, str) else json.dumps(example), {'Content-Type': media_type}
+    return target, None, {}
+
+
+class OpenApi(ht.TestCase):
+    def test_the_document_is_valid(self):
+        if not OPENAPI_SCHEMA.exists():
+            ht.missing_tool('openapi-specification is not installed')
+        jsonschema.validate(DOCUMENT, json.loads(OPENAPI_SCHEMA.read_text()))
+        self.assertIn(DOCUMENT['info']['version'], ht.run(ht.BINARY, 'version').stdout)
+
+    def test_every_route_of_hansas_own_is_described(self):
+        served = {path for file in (ht.ROOT / 'src').rglob('*') if file.suffix in ('.cc', '.h') and '_test' not in file.name
+                  for path in re.findall(r'"(/v2/_hansa/[\w/{}-]+)"', file.read_text())}
+        self.assertEqual(served - NOT_FOR_CLIENTS, {path for path in DOCUMENT['paths'] if '/_hansa/' in path})
+
+    def check_response(self, operation, response, what):
+        described = operation['responses'].get(str(response.status)) or operation['responses']['default']
+        content = described['content'][response.headers['Content-Type'].partition(';')[0]]
+        body = response.body.decode() if content['schema'].get('type') == 'string' else json.loads(response.body)
+        errors = jsonschema.Draft4Validator(content['schema']).iter_errors(body)
+        self.assertEqual([f'{error.json_path}: {error.message}' for error in errors], [], what)
+
+    def test_the_examples_work_and_responses_have_exactly_the_described_fields(self):
+        ht.htpasswd(self.directory / 'htpasswd', {'alice': 'secret'})
+        config = mt.sync_config({'urls': [f'http://127.0.0.1:{ht.free_port()}'], 'onDemand': True, 'tlsVerify': False})
+        ht.merge(config, {'http': {'auth': {'htpasswd': {'path': str(self.directory / 'htpasswd')}, 'apikey': True},
+                                   'accessControl': {'adminPolicy': {'users': ['alice'], 'actions': ht.ALL_ACTIONS},
+                                                     'metrics': {'users': ['alice']}}}})
+        stack = self.enterContext(contextlib.ExitStack())
+        node = mt.Deployment(stack, self.directory / 'cluster', 'disks', config, nodes=1).clients()[0]
+        alice = {'Authorization': 'Basic YWxpY2U6c2VjcmV0'}
+        node.expect(200, 'GET', '/v2/', None, alice | {'X-ZOT-API-CLIENT': 'zot-ui'})  # Starts a session.
+        for method in METHOD_ORDER:
+            for path, operations in strict(DOCUMENT['paths']).items():
+                if operation := operations.get(method):
+                    target, body, headers = example_request(path, operation)
+                    response = node.request(method.upper(), target, body, headers | alice)
+                    self.assertLess(response.status, 300, f'{method} {target}: {response.body}')
+                    self.check_response(operation, response, f'{method} {target}')
+                    refused = node.request(method.upper(), target, body, headers)
+                    self.assertEqual(refused.status, 200 if operation.get('security') == [] else 401, target)
+                    self.check_response(operation, refused, f'{method} {target} without a login')
