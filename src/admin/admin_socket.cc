@@ -21,7 +21,7 @@ namespace hansa::admin {
 namespace {
 
 constexpr int backlog = 4;
-constexpr std::size_t max_command_bytes = 4096;                          // Bytes.
+constexpr std::size_t max_command_bytes = std::size_t{128} * 1024;       // Enough for an upload of certificates.
 constexpr std::size_t max_detail_bytes = std::size_t{16} * 1024 * 1024;  // Per response.
 constexpr io::Duration progress_interval = std::chrono::milliseconds(500);
 constexpr io::Duration starting_poll_interval = std::chrono::milliseconds(50);

@@ -1,75 +1,32 @@
 #include "cli/auth_command.h"
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
 #include <cstddef>
 #include <cstdio>
 #include <nlohmann/json.hpp>
 #include <utility>
-#include <vector>
 
-#include "accounts/times.h"
-#include "admin/admin_socket.h"
 #include "cli/command_parts.h"
 #include "cli/help.h"
+#include "cli/json_answers.h"
 #include "server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
 
-using AuthColumns = std::vector<std::pair<const char*, const char*>>;  // The heading and the JSON field of each.
-
-Result<nlohmann::json> ask_auth(const std::string& root, const nlohmann::json& request) {
-  auto answer =
-      admin::request_answer(root, "auth " + request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
-  if (!answer) {
-    Error error = std::move(answer).error();
-    if (error.code == ErrorCode::not_found) error.message += "; hansa auth needs a running server (hansa serve)";
-    return error;
-  }
-  auto json = nlohmann::json::parse(*answer, nullptr, false);
-  if (!json.is_object()) return make_error(ErrorCode::corrupt, "the server's answer is not a JSON object");
-  return json;
-}
-
-// Labels and names come from users, so anything that a terminal could interpret is shown as a JSON escape.
-std::string auth_cell(const nlohmann::json& value) {
-  if (value.is_null() || value.empty()) return "-";
-  if (value == accounts::format_time(0)) return "never";
-  if (value.is_array()) {
-    std::string text;
-    for (const auto& item : value) text += (text.empty() ? "" : " ") + auth_cell(item);
-    return text;
-  }
-  const std::string escaped = value.dump(-1, ' ', true);
-  return value.is_string() ? escaped.substr(1, escaped.size() - 2) : escaped;
-}
-
-void print_auth_table(const nlohmann::json& items, const AuthColumns& columns) {
-  std::vector<std::string> lines(items.size() + 1);
-  for (const auto& [heading, field] : columns) {
-    const std::size_t longest = std::ranges::max(lines, {}, &std::string::size).size();
-    for (std::size_t row = 0; row < lines.size(); ++row) {
-      if (longest > 0) lines[row].resize(longest + 2, ' ');
-      lines[row] += row == 0 ? heading : auth_cell(items[row - 1].value(field, nlohmann::json()));
-    }
-  }
-  for (const std::string& line : lines) std::puts(line.c_str());
-}
-
 // Prints the list `name` of all pages of the answer to `request`.
 Result<void> print_auth_list(const std::string& root, nlohmann::json request, const char* name, bool as_json,
-                             const AuthColumns& columns) {
+                             const Columns& columns) {
   nlohmann::json items = nlohmann::json::array();
   do {
-    HANSA_TRY(nlohmann::json page, ask_auth(root, request));
+    HANSA_TRY(nlohmann::json page, ask_in_json(root, "auth", request));
     for (auto& item : page[name]) items.push_back(std::move(item));
     request["after"] = page["next"];
   } while (request["after"].is_string());
   if (as_json) {
     std::puts(nlohmann::json{{name, std::move(items)}}.dump().c_str());
   } else {
-    print_auth_table(items, columns);
+    print_table(items, columns);
   }
   return {};
 }
@@ -78,7 +35,8 @@ Result<void> print_auth_list(const std::string& root, nlohmann::json request, co
 Result<std::size_t> revoke_kind(const std::string& root, const char* kind, const std::string& id,
                                 const std::string& user) {
   if (id.empty() && user.empty()) return std::size_t{0};
-  HANSA_TRY(nlohmann::json answer, ask_auth(root, {{"verb", "revoke"}, {"kind", kind}, {"id", id}, {"user", user}}));
+  HANSA_TRY(nlohmann::json answer,
+            ask_in_json(root, "auth", {{"verb", "revoke"}, {"kind", kind}, {"id", id}, {"user", user}}));
   if (!answer["revoked"].is_number_unsigned())
     return make_error(ErrorCode::corrupt, "the server's answer has no count");
   return answer["revoked"].get<std::size_t>();
@@ -113,9 +71,9 @@ Result<void> run_auth_verb(const std::string& root, const std::string& verb, con
                            {{"ID", "id"}, {"CURRENT", "current"}, {"RETIRED", "retiredAt"}});
   }
   const char* const kind = verb == "sessions" ? "sessions" : "apiKeys";
-  const AuthColumns session_columns = {{"ID", "id"},           {"USER", "user"},         {"ORIGIN", "origin"},
-                                       {"ADDRESS", "address"}, {"CREATED", "createdAt"}, {"EXPIRES", "expiresAt"}};
-  const AuthColumns key_columns = {
+  const Columns session_columns = {{"ID", "id"},           {"USER", "user"},         {"ORIGIN", "origin"},
+                                   {"ADDRESS", "address"}, {"CREATED", "createdAt"}, {"EXPIRES", "expiresAt"}};
+  const Columns key_columns = {
       {"ID", "uuid"},     {"USER", "user"},    {"EXPIRES", "expirationDate"}, {"LAST USED", "lastUsed"},
       {"LABEL", "label"}, {"SCOPES", "scopes"}};
   return print_auth_list(root, {{"verb", "list"}, {"kind", kind}, {"user", arguments.user}}, kind, arguments.json,

@@ -13,6 +13,7 @@
 #include "crypto/base64.h"
 #include "jose/json.h"
 #include "jose/key.h"
+#include "jose/pem.h"
 
 namespace hansa::jose {
 namespace {
@@ -107,41 +108,6 @@ std::optional<PublicKey> parse_jwk(const nlohmann::json& jwk) {
   return key;
 }
 
-struct PemBlock {
-  std::string label;
-  std::string der;
-};
-
-std::vector<PemBlock> pem_blocks(std::string_view text) {
-  const std::unique_ptr<BIO, decltype(&BIO_free)> input(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())),
-                                                        BIO_free);
-  std::vector<PemBlock> blocks;
-  char* label = nullptr;
-  char* header = nullptr;
-  unsigned char* data = nullptr;
-  long size = 0;
-  while (input && PEM_read_bio(input.get(), &label, &header, &data, &size) == 1) {
-    blocks.push_back({label, std::string(reinterpret_cast<const char*>(data), static_cast<std::size_t>(size))});
-    OPENSSL_free(label);
-    OPENSSL_free(header);
-    OPENSSL_free(data);
-  }
-  return blocks;
-}
-
-KeyMaterial key_of(const PemBlock& block) {
-  const auto* der = reinterpret_cast<const unsigned char*>(block.der.data());
-  const auto size = static_cast<long>(block.der.size());
-  if (block.label == "CERTIFICATE") {
-    const std::unique_ptr<X509, decltype(&X509_free)> certificate(d2i_X509(nullptr, &der, size), X509_free);
-    return certificate ? own_key(X509_get_pubkey(certificate.get())) : nullptr;
-  }
-  // Programs confuse the labels of the two encodings, and zot ignores them.
-  const unsigned char* again = der;
-  if (KeyMaterial key = own_key(d2i_PUBKEY(nullptr, &der, size))) return key;
-  return own_key(d2i_PublicKey(EVP_PKEY_RSA, nullptr, &again, size));
-}
-
 KeySet parse_pem(std::string_view text) {
   KeySet keys;
   bool seen_certificate = false;
@@ -161,6 +127,37 @@ Error too_many_keys() {
 }
 
 }  // namespace
+
+std::vector<PemBlock> pem_blocks(std::string_view text) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> input(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())),
+                                                        BIO_free);
+  std::vector<PemBlock> blocks;
+  char* label = nullptr;
+  char* header = nullptr;
+  unsigned char* data = nullptr;
+  long size = 0;
+  while (input && PEM_read_bio(input.get(), &label, &header, &data, &size) == 1) {
+    blocks.push_back({label, std::string(reinterpret_cast<const char*>(data), static_cast<std::size_t>(size))});
+    OPENSSL_free(label);
+    OPENSSL_free(header);
+    OPENSSL_free(data);
+  }
+  ERR_clear_error();
+  return blocks;
+}
+
+std::shared_ptr<EVP_PKEY> key_of(const PemBlock& block) {
+  const auto* der = reinterpret_cast<const unsigned char*>(block.der.data());
+  const auto size = static_cast<long>(block.der.size());
+  if (block.label == "CERTIFICATE") {
+    const std::unique_ptr<X509, decltype(&X509_free)> certificate(d2i_X509(nullptr, &der, size), X509_free);
+    return certificate ? own_key(X509_get_pubkey(certificate.get())) : nullptr;
+  }
+  // Programs confuse the labels of the two encodings, and zot ignores them.
+  const unsigned char* again = der;
+  if (KeyMaterial key = own_key(d2i_PUBKEY(nullptr, &der, size))) return key;
+  return own_key(d2i_PublicKey(EVP_PKEY_RSA, nullptr, &again, size));
+}
 
 Result<KeySet> parse_jwks(std::string_view json) {
   if (json.size() > max_key_set_bytes) return too_many_keys();

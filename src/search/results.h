@@ -50,10 +50,15 @@ struct HistoryEntry {
   std::optional<BuildStep> step;
 };
 
-// A signature that is present. It has not been verified. There is one for each layer of a signature manifest.
+// A signature that is present. There is one for each layer of a signature manifest.
 struct Signature {
   std::string tool;    // "cosign" or "notation".
   std::string digest;  // Of the signature manifest.
+  // The index leaves the verdict empty, and the API adds it (api/search/signatures.h).
+  std::string status = {};
+  std::string reason = {};
+  std::string key_name = {};
+  std::string author = {};
 };
 
 struct Referrer {

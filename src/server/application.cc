@@ -311,7 +311,7 @@ void Application::serve_api() {
   std::vector<api::Route> routes = api::distribution::routes();
   std::ranges::move(logins_->routes(), std::back_inserter(routes));
   std::ranges::move(extensions_->routes(), std::back_inserter(routes));
-  std::ranges::move(search_.routes(*node_, config_), std::back_inserter(routes));
+  std::ranges::move(search_.routes(*node_, extensions_->verifier(), config_), std::back_inserter(routes));
   routes.push_back(api::cluster_operation_route(std::bind_front(&node::Node::cluster_operation, node_.get())));
   std::ranges::move(ui_routes(*node_, config_), std::back_inserter(routes));
   ready_ = true;

@@ -4,10 +4,14 @@
 #include <iterator>
 #include <utility>
 
+#include "server/trust_extension.h"
+
 namespace hansa::server {
 
 // Extensions start in this order and stop in reverse, so a later one can use an earlier one.
-Extensions::Extensions(ExtensionPorts ports) : ports_(std::move(ports)) {}
+Extensions::Extensions(ExtensionPorts ports) : ports_(std::move(ports)) {
+  trust_ = &add<TrustExtension>();
+}
 
 Extensions::~Extensions() {
   while (!all_.empty()) all_.pop_back();
@@ -48,6 +52,10 @@ void Extensions::add_metrics(metrics::Registry& registry) {
 
 void Extensions::stop() {
   for (auto extension = all_.rbegin(); extension != all_.rend(); ++extension) (*extension)->stop();
+}
+
+trust::Verifier* Extensions::verifier() {
+  return trust_->verifier();
 }
 
 }  // namespace hansa::server

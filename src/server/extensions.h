@@ -7,8 +7,11 @@
 #include <vector>
 
 #include "server/extension.h"
+#include "trust/verifier.h"
 
 namespace hansa::server {
+
+class TrustExtension;
 
 class Extensions {
  public:
@@ -23,6 +26,8 @@ class Extensions {
   void add_metrics(metrics::Registry& registry);
   void stop();
 
+  trust::Verifier* verifier();  // Returns null unless signatures are verified. Call it after start().
+
  private:
   // Constructs an extension from the ports and `arguments`, and appends it.
   template <class T, class... Arguments>
@@ -35,6 +40,7 @@ class Extensions {
 
   ExtensionPorts ports_;
   std::vector<std::unique_ptr<Extension>> all_;
+  TrustExtension* trust_ = nullptr;
 };
 
 }  // namespace hansa::server

@@ -6,6 +6,7 @@
 
 #include "accounts/accounts.h"
 #include "api/search/routes.h"
+#include "api/trust/routes.h"
 #include "base/version.h"
 #include "search/service.h"
 
@@ -26,18 +27,22 @@ std::optional<api::search::ServerInfo::Logins> logins_of(const config::Http& htt
 }  // namespace
 
 void SearchService::configure(const config::Config& config) {
-  api::search::ServerInfo info{.version = std::string(program_version),
-                               .spec_version = std::string(config::spec_version),
-                               .extensions = {"metrics", "mgmt", "scrub", "search", "sync", "ui", "userprefs"},
-                               .logins = logins_of(config.http)};
+  api::search::ServerInfo info{
+      .version = std::string(program_version),
+      .spec_version = std::string(config::spec_version),
+      .extensions = {"imagetrust", "metrics", "mgmt", "scrub", "search", "sync", "ui", "userprefs"},
+      .logins = logins_of(config.http)};
   const MutexLock lock(mutex_);
   info_ = std::move(info);
 }
 
-std::vector<api::Route> SearchService::routes(node::Node& node, const config::Config& config) {
+std::vector<api::Route> SearchService::routes(node::Node& node, trust::Verifier* verifier,
+                                              const config::Config& config) {
   configure(config);
   return api::search::routes({.search = node.search(),
                               .preferences = config.extensions.ui ? &node.accounts().preferences() : nullptr,
+                              .verifier = verifier,
+                              .other_endpoints = api::trust_endpoints(config.extensions.trust),
                               .server_info = [this] {
                                 const MutexLock lock(mutex_);
                                 return info_;

@@ -10,12 +10,13 @@
 #include "base/mutex.h"
 #include "config/config.h"
 #include "node/node.h"
+#include "trust/verifier.h"
 
 namespace hansa::server {
 
 class SearchService {
  public:
-  std::vector<api::Route> routes(node::Node& node, const config::Config& config);
+  std::vector<api::Route> routes(node::Node& node, trust::Verifier* verifier, const config::Config& config);
   // Updates what mgmt reports. Call it after a reload has applied the login settings.
   void configure(const config::Config& config);
 

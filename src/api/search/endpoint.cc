@@ -90,7 +90,7 @@ std::string_view index_warning(const hansa::search::Status& status, bool late) {
 
 }  // namespace
 
-Endpoint::Endpoint(hansa::search::Search& search) : search_(search) {
+Endpoint::Endpoint(hansa::search::Search& search, trust::Verifier* verifier) : search_(search), verifier_(verifier) {
   auto schema = graphql::Schema::parse(schema_text());
   HANSA_ASSERT(schema.has_value(), "schema.graphql is invalid");
   schema_ = *std::move(schema);
@@ -119,7 +119,7 @@ io::Task<Result<http::Response>> Endpoint::handle(Call& call) {
 
 io::Task<Result<http::Response>> Endpoint::execute(Call& call, const graphql::Request& request,
                                                    const std::vector<graphql::Field>& fields) {
-  Queries queries(search_, call.access);
+  Queries queries(search_, verifier_, call.access);
   co_await queries.open(fields);
   const std::string_view warning = index_warning(search_.status(), queries.is_late());
   auto memory =
@@ -138,6 +138,7 @@ io::Task<Result<http::Response>> Endpoint::execute(Call& call, const graphql::Re
       output = graphql::introspect(*schema_, field);
     } else {
       output = co_await queries.resolve(field);
+      HANSA_CO_CHECK(co_await queries.verify_signatures(field));
     }
     if (!output && output.error().code == ErrorCode::cancelled) co_return output.error();
     if (!output) output = graphql::Output(query_error(output.error(), call.services.log));

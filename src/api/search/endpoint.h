@@ -16,16 +16,17 @@
 #include "graphql/operation.h"
 #include "graphql/schema.h"
 #include "search/search.h"
+#include "trust/verifier.h"
 
 namespace hansa::api::search {
 
 inline constexpr std::size_t request_memory = 32 * MiB;    // For all requests that are arriving, waiting or running.
 inline constexpr std::size_t response_memory = 128 * MiB;  // For all large responses that have not been sent.
 
-// Thread safety: thread-safe. `search` must outlive it, and it must outlive its responses.
+// Thread safety: thread-safe. Its arguments must outlive it, and it must outlive its responses.
 class Endpoint {
  public:
-  explicit Endpoint(hansa::search::Search& search);
+  Endpoint(hansa::search::Search& search, trust::Verifier* verifier);  // `verifier` may be null.
   io::Task<Result<http::Response>> handle(Call& call);
 
  private:
@@ -33,6 +34,7 @@ class Endpoint {
                                            const std::vector<graphql::Field>& fields);
 
   hansa::search::Search& search_;
+  trust::Verifier* const verifier_;
   std::unique_ptr<const graphql::Schema> schema_;
   BodyMemory requests_{request_memory};
   BodyMemory responses_{response_memory};

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/search/arguments.h"
+#include "api/search/signatures.h"
 #include "cloud/timestamp.h"
 
 namespace hansa::api::search {
@@ -73,16 +74,6 @@ Output history_output(const results::HistoryEntry& entry) {
   return object([&](std::string_view field) -> Output {
     if (field == "Layer") return entry.layer ? layer_output(*entry.layer) : Output();
     if (field == "HistoryDescription") return build_step_output(entry);
-    return unresolved(field);
-  });
-}
-
-// Hansa does not verify signatures.
-Output signature_output(const results::Signature& signature) {
-  return object([&](std::string_view field) -> Output {
-    if (field == "Tool") return signature.tool;
-    if (field == "IsTrusted") return false;
-    if (field == "Author") return "";
     return unresolved(field);
   });
 }

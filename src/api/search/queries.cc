@@ -82,7 +82,8 @@ bool has_wanted_type(const Referrer& referrer, const graphql::Value& types) {
 
 template <class Data>
 const Data& Queries::keep(Data data) {
-  const auto kept = std::make_shared<const Data>(std::move(data));
+  const auto kept = std::make_shared<Data>(std::move(data));
+  signatures_.collect(*kept);
   kept_ = kept;
   return *kept;
 }
@@ -114,6 +115,13 @@ io::Task<Result<Output>> Queries::resolve(const Field& field) {
     co_return co_await list_repositories(field);
   }
   co_return graphql::unresolved(name);
+}
+
+io::Task<Result<void>> Queries::verify_signatures(const Field& field) {
+  Result<void> filled;
+  if (field.selects("SignatureInfo")) filled = co_await signatures_.fill();
+  signatures_.clear();
+  co_return filled;
 }
 
 Queries::Answer Queries::list_repositories(const Field& field) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "api/search/signatures.h"
 #include "auth/access.h"
 #include "base/result.h"
 #include "graphql/operation.h"
@@ -16,16 +17,19 @@
 
 namespace hansa::api::search {
 
-// Thread safety: it belongs to one request. `search` and `caller` must outlive it.
+// Thread safety: it belongs to one request. The arguments of the constructor must outlive it. `verifier` may be null.
 class Queries {
  public:
-  Queries(hansa::search::Search& search, const auth::Access& caller) : search_(search), caller_(caller) {}
+  Queries(hansa::search::Search& search, trust::Verifier* verifier, const auth::Access& caller)
+      : search_(search), caller_(caller), signatures_(verifier) {}
 
   // Opens one session for all `fields`, so that they share a barrier. If that fails, resolve() returns the error.
   io::Task<void> open(const std::vector<graphql::Field>& fields);
   // Resolves one of those fields. The result stays valid until the next call or until release(). The messages of
   // expected errors are meant for the client.
   io::Task<Result<graphql::Output>> resolve(const graphql::Field& field);
+  // Completes the result of resolve() with the verdicts on signatures, if `field` asks for them.
+  io::Task<Result<void>> verify_signatures(const graphql::Field& field);
   void release() { kept_.reset(); }
   // Returns true if results may lack something that was pushed before open().
   bool is_late() const { return session_ && !session_->is_current(); }
@@ -52,6 +56,7 @@ class Queries {
   std::unique_ptr<hansa::search::Session> session_;
   std::optional<Error> failure_;  // Why there is no session.
   std::shared_ptr<const void> kept_;
+  SignatureVerdicts signatures_;  // Refers to `kept_`.
 };
 
 }  // namespace hansa::api::search

@@ -20,11 +20,14 @@ constexpr std::string_view mgmt_path = "/v2/_zot/ext/mgmt";
 
 // The format is that of the distribution specification (extensions/_oci.md). zli looks for the name and the path.
 std::string discovery_json(const Ports& ports) {
-  auto extensions = nlohmann::json::array();
+  std::vector<std::string_view> endpoints(ports.other_endpoints.begin(), ports.other_endpoints.end());
   if (ports.search != nullptr) {
-    std::vector<std::string_view> endpoints{search_path};
+    endpoints.push_back(search_path);
     if (ports.preferences != nullptr) endpoints.push_back(userprefs_path);
     endpoints.push_back(mgmt_path);
+  }
+  auto extensions = nlohmann::json::array();
+  if (!endpoints.empty()) {
     extensions.push_back({{"name", "_zot"},
                           {"url", "https://github.com/project-zot/zot/blob/v2.1.23/pkg/extensions/_zot.md"},
                           {"description", "Hansa's implementation of zot's extensions"},
@@ -49,7 +52,7 @@ std::vector<Route> routes(Ports ports) {
                  .need = Need::identity,
                  .handler = [json = discovery_json(ports)](Call&) { return send_json(json); }});
   if (ports.search == nullptr) return all;
-  const auto endpoint = std::make_shared<Endpoint>(*ports.search);
+  const auto endpoint = std::make_shared<Endpoint>(*ports.search, ports.verifier);
   for (const http::Method method : {get, post}) {
     all.push_back({.method = method,
                    .pattern = std::string(search_path),

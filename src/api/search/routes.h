@@ -7,20 +7,24 @@
 #pragma once
 
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "accounts/preferences.h"
 #include "api/route.h"
 #include "api/search/server_info.h"
 #include "search/search.h"
+#include "trust/verifier.h"
 
 namespace hansa::api::search {
 
 // The objects must outlive the routes.
 struct Ports {
-  hansa::search::Search* search = nullptr;       // If null, only discovery is served.
-  accounts::Preferences* preferences = nullptr;  // If null, stars and bookmarks cannot be changed.
-  std::function<ServerInfo()> server_info;       // Called from any event loop.
+  hansa::search::Search* search = nullptr;        // If null, only discovery is served.
+  accounts::Preferences* preferences = nullptr;   // If null, stars and bookmarks cannot be changed.
+  trust::Verifier* verifier = nullptr;            // If null, no signature is trusted.
+  std::vector<std::string> other_endpoints = {};  // Those of other modules, for discovery.
+  std::function<ServerInfo()> server_info;        // Called from any event loop.
 };
 
 std::vector<Route> routes(Ports ports);

@@ -1,7 +1,6 @@
 #include "scan/results/report_reader.h"
 
 #include <chrono>
-#include <span>
 #include <utility>
 
 #include "catalog/internal_repository.h"
@@ -13,16 +12,6 @@ namespace {
 constexpr io::Duration max_report_wait = std::chrono::seconds(30);
 
 }  // namespace
-
-io::Task<Result<std::string>> read_whole_blob(registry::BlobPlane& plane, oci::RepositoryName repository,
-                                              oci::Digest digest, std::size_t limit) {
-  HANSA_CO_TRY(const auto reader, co_await plane.open(repository, digest));
-  if (reader->size() > limit) co_return make_error(ErrorCode::too_large, digest.text() + " is too large");
-  std::string bytes(reader->size(), '\0');
-  HANSA_CO_TRY(const std::size_t count, co_await reader->read(0, std::as_writable_bytes(std::span(bytes))));
-  if (count < bytes.size()) co_return make_error(ErrorCode::corrupt, digest.text() + " is truncated");
-  co_return bytes;
-}
 
 io::Task<Result<std::shared_ptr<const Report>>> ReportReader::read(Content report) {
   if (auto cached = find(report.digest)) co_return cached;

@@ -12,17 +12,13 @@
 
 #include "base/mutex.h"
 #include "io/semaphore.h"
-#include "registry/plane/blob_plane.h"
+#include "registry/plane/whole_blob.h"
 #include "scan/results/records.h"
 
 namespace hansa::scan {
 
 inline constexpr std::size_t default_report_cache_bytes = 32 * 1024 * 1024;  // Counted in stored bytes.
 inline constexpr std::size_t max_concurrent_report_loads = 4;
-
-// Returns the content of a blob or manifest. Fails with ErrorCode::too_large above `limit` bytes.
-io::Task<Result<std::string>> read_whole_blob(registry::BlobPlane& plane, oci::RepositoryName repository,
-                                              oci::Digest digest, std::size_t limit);
 
 class ReportReader {
  public:

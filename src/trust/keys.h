@@ -1,0 +1,55 @@
+// The trust material: cosign's public keys and notation's certificates. This module calls both "keys".
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+
+namespace hansa::trust {
+
+inline constexpr std::size_t max_upload_bytes = 64 * KiB;
+inline constexpr std::size_t max_keys_per_upload = 50;  // They must fit one commit.
+inline constexpr std::size_t max_keys_per_store = 256;
+inline constexpr std::size_t max_key_name_bytes = 64;
+inline constexpr std::size_t short_id_digits = 12;
+
+// What a key is trusted for. The last three are the types of notation's trust stores.
+enum class Store : std::uint8_t {
+  cosign,
+  ca,                 // Signatures of the scheme notary.x509.
+  signing_authority,  // Signatures of the scheme notary.x509.signingAuthority.
+  tsa,                // Timestamps.
+};
+// The names are "cosign", "ca", "signingAuthority" and "tsa".
+std::string_view to_string(Store store);
+std::optional<Store> parse_store(std::string_view name);
+
+struct Key {
+  Store store = Store::cosign;
+  std::string id = {};         // The SHA-256 of `der`, in hexadecimal.
+  std::string der = {};        // A SubjectPublicKeyInfo or a certificate.
+  std::string algorithm = {};  // Such as "ECDSA P-256".
+  std::string subject = {};    // Only for certificates, like the next one.
+  std::string expires = {};    // In the format of RFC 3339.
+  // The following are set when the key is stored.
+  std::string name = {};
+  std::string added_at = {};  // In the format of RFC 3339.
+  std::string added_by = {};  // A user, or where the key came from.
+
+  std::string pem() const;
+};
+
+// Parses PEM public keys for Store::cosign, and otherwise PEM or DER certificates. Refuses the whole text if it has a
+// private key, or anything that the store cannot use. The result has no duplicates. Fails with ErrorCode::invalid.
+Result<std::vector<Key>> parse_upload(Store store, std::string_view content);
+
+// Accepts letters, digits and "._@-", starting with a letter or a digit. Fails with ErrorCode::invalid.
+Result<void> check_key_name(std::string_view name);
+
+}  // namespace hansa::trust
