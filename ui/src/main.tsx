@@ -8,6 +8,7 @@ import './styles/content.css';
 import './styles/catalog.css';
 import './styles/image.css';
 import './styles/cluster.css';
+import './styles/signatures.css';
 
 applyStoredTheme();
 render(<App />, document.getElementById('app')!);

@@ -13,6 +13,7 @@ import { ImagePage } from './pages/image/ImagePage';
 import { LoginPage } from './pages/LoginPage';
 import { NotFoundPage } from './pages/NotFoundPage';
 import { RepositoryPage } from './pages/repository/RepositoryPage';
+import { TrustPage } from './pages/trust/TrustPage';
 import { clusterOnly } from './settings';
 
 /** Returns whether a page is shown to a visitor whom the registry does not admit. */
@@ -43,7 +44,7 @@ export function pageAt(path: string) {
     case 'user':
       return rest ? <AccountPage section={rest} /> : <Redirect to={paths.apiKeys} />;
     case 'admin':
-      return <AdminPage section={rest} />;
+      return path === paths.trustedKeys ? <TrustPage /> : <AdminPage section={rest} />;
     case 'cluster':
       return <ClusterPage section={rest} />;
     case 'about':

@@ -77,7 +77,7 @@ test('layers are drawn to scale beside their steps, and nothing suggests a scan'
   await expect(step('RUN pip install')).toContainText('24.2 kB');
   expect((await width('ADD file:debian')) / (await width('RUN ./configure'))).toBeCloseTo(29.1 / 13.6, 1);
   await expect(page.locator('.tiles')).toContainText('VulnerabilitiesNot scanned');
-  await expect(page.locator('.tiles')).toContainText('not verified');
+  await expect(page.locator('.tiles')).toContainText('SignatureNot verified');
   await page.getByRole('link', { name: 'linux/arm64' }).click();
   await expect(step('RUN pip install')).toContainText('23.2 kB');
   await page.goto('image/library/alpine:3.22');

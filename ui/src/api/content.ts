@@ -40,10 +40,10 @@ export async function fetchReferrers(
   return { items, more: response.headers.has('Link') };
 }
 
-/** Returns the digest of the signature that cosign stores under a tag instead of as a referrer, or null. */
-export async function fetchCosignSignature(repository: string, digest: string, signal: AbortSignal) {
+/** Returns the digest of what cosign has attached under a tag with this suffix instead of as a referrer, or null. */
+export async function fetchCosignTag(repository: string, digest: string, suffix: string, signal: AbortSignal) {
   try {
-    const response = await request(`/v2/${repository}/manifests/${digest.replace(':', '-')}.sig`, {
+    const response = await request(`/v2/${repository}/manifests/${digest.replace(':', '-')}.${suffix}`, {
       method: 'HEAD',
       signal,
     });

@@ -28,6 +28,7 @@ export const refusals = createStore(0);
 
 interface Options {
   method?: string;
+  /** A Blob is sent as it is, and anything else as JSON. */
   body?: unknown;
   authorization?: string;
   signal?: AbortSignal;
@@ -50,7 +51,8 @@ export async function request(path: string, options: Options = {}): Promise<Resp
   const headers = new Headers({ 'X-ZOT-API-CLIENT': 'zot-ui' });
   const authorization = options.authorization ?? (accessToken.get() && `Bearer ${accessToken.get()}`);
   if (authorization) headers.set('Authorization', authorization);
-  if (options.body !== undefined) headers.set('Content-Type', 'application/json');
+  const file = options.body instanceof Blob ? options.body : undefined;
+  if (options.body !== undefined) headers.set('Content-Type', file ? 'application/octet-stream' : 'application/json');
   const timeout = AbortSignal.timeout(options.timeoutMs ?? defaultTimeoutMs);
   let response: Response;
   try {
@@ -58,7 +60,7 @@ export async function request(path: string, options: Options = {}): Promise<Resp
     response = await fetch(location.origin + prefix + path, {
       method: options.method,
       headers,
-      body: JSON.stringify(options.body),
+      body: file ?? JSON.stringify(options.body),
       cache: 'no-store',
       signal: options.signal ? AbortSignal.any([options.signal, timeout]) : timeout,
     });

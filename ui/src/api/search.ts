@@ -1,6 +1,7 @@
 // Queries of the GraphQL API. Sizes are decimal strings of bytes, and an unknown time is null.
 import { withQuery } from '../lib/router';
 import { formatReference, type Reference } from '../model/reference';
+import type { Signature, SignatureState } from '../model/signatures';
 import { ApiError, errorIn, request, requestJson } from './http';
 
 export type Kind = 'image' | 'chart' | 'artifact';
@@ -39,7 +40,7 @@ export interface RepositorySummary {
   DownloadCount: number;
   StarCount: number;
   Platforms: Platform[] | null;
-  NewestImage: { Tag: string; Kind: Kind; Description: string; IsSigned: boolean } | null;
+  NewestImage: { Tag: string; Kind: Kind; Description: string; SignatureInfo: SignatureState[] | null } | null;
 }
 
 export interface Repository extends RepositorySummary {
@@ -60,7 +61,7 @@ export interface ImageSummary {
   Size: string;
   DownloadCount: number;
   TaggedTimestamp: string | null;
-  IsSigned: boolean;
+  SignatureInfo: SignatureState[] | null;
   Manifests: { Digest: string; Size: string; Platform: Platform | null }[] | null;
 }
 
@@ -70,7 +71,7 @@ export interface Image extends ImageSummary {
   PushTimestamp: string | null;
   LastPullTimestamp: string | null;
   IsDeletable: boolean;
-  SignatureInfo: { Tool: string; IsTrusted: boolean }[] | null;
+  SignatureInfo: Signature[] | null;
   /** `MaxSeverity` is empty if the image was not scanned. */
   Vulnerabilities: { MaxSeverity: string; Count: number } | null;
 }
@@ -101,9 +102,10 @@ interface Paginated<T> {
   Results: T[];
 }
 
+const signatureFields = 'SignatureInfo { Status KeyName Reason }';
 const repositoryFields = `Name LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
-  NewestImage { Tag Kind Description IsSigned }`;
-const imageFields = `RepoName Tag Digest Kind Size DownloadCount TaggedTimestamp IsSigned
+  NewestImage { Tag Kind Description ${signatureFields} }`;
+const imageFields = `RepoName Tag Digest Kind Size DownloadCount TaggedTimestamp ${signatureFields}
   Manifests { Digest Size Platform { Os Arch } }`;
 
 /** Runs a query whose only field has the alias `result`. */
@@ -180,7 +182,7 @@ export async function fetchImage(reference: Reference, signal: AbortSignal): Pro
       `query ($image: String!) {
         result: Image(image: $image) {
           ${imageFields} Description PushedBy PushTimestamp LastPullTimestamp IsDeletable
-          SignatureInfo { Tool IsTrusted } Vulnerabilities { MaxSeverity Count }
+          SignatureInfo { Tool Digest Author } Vulnerabilities { MaxSeverity Count }
         }
       }`,
       { image: formatReference(reference) },

@@ -39,6 +39,7 @@ export function UserMenu() {
             <Link to={paths.sessions}>Sessions</Link>
           </>
         )}
+        {caller.privileges.admin && <Link to={paths.trustedKeys}>Trusted keys</Link>}
         {caller.method === 'certificate' ? (
           <p>Your client certificate identifies you.</p>
         ) : (

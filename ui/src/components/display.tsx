@@ -35,14 +35,6 @@ export function RepositoryName({ name }: { name: string }) {
   );
 }
 
-export function SignatureBadge() {
-  return (
-    <span class="badge" title="A signature is attached. That does not mean that it is valid or trusted.">
-      <Icon name="signature" /> signature
-    </span>
-  );
-}
-
 export function Platforms({ names, limit = 3 }: { names: string[]; limit?: number }) {
   if (names.length === 0) return null;
   return (

@@ -3,9 +3,10 @@ import type { ImageSummary, RepositorySummary } from '../api/search';
 import { compactText, counted, shortDigest, sizeText } from '../lib/format';
 import { paths } from '../lib/paths';
 import { platformNames } from '../model/manifest';
-import { KindEmblem, Platforms, RepositoryName, SignatureBadge, Time } from './display';
+import { KindEmblem, Platforms, RepositoryName, Time } from './display';
 import { Icon, type IconName } from './Icon';
 import { Link } from './Link';
+import { SignatureBadge } from './SignatureBadge';
 
 export const imagePath = (image: ImageSummary) => paths.image({ repository: image.RepoName, tag: image.Tag });
 export const imagePlatforms = (image: ImageSummary) =>
@@ -43,7 +44,7 @@ function RepositoryRow({ repository }: { repository: RepositorySummary }) {
           <Link to={paths.repository(repository.Name)}>
             <RepositoryName name={repository.Name} />
           </Link>
-          {newest?.IsSigned && <SignatureBadge />}
+          {newest && <SignatureBadge signatures={newest.SignatureInfo} />}
         </div>
         {newest?.Description && <p class="row-description">{newest.Description}</p>}
         <div class="row-meta">
@@ -70,7 +71,7 @@ function ImageRow({ image }: { image: ImageSummary }) {
           <Link to={imagePath(image)}>
             <RepositoryName name={image.RepoName} />:{image.Tag}
           </Link>
-          {image.IsSigned && <SignatureBadge />}
+          <SignatureBadge signatures={image.SignatureInfo} />
         </div>
         <div class="row-meta">
           <code>{shortDigest(image.Digest)}</code>

@@ -9,6 +9,7 @@ export const paths = {
   compare: (repository: string, from?: string, to?: string) => withQuery(`/compare/${repository}`, { from, to }),
   login: (next: string) => withQuery('/login', { next: next === '/' ? '' : next }),
   apiKeys: '/user/apikey',
+  trustedKeys: '/admin/trust',
   sessions: '/user/sessions',
 };
 

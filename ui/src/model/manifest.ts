@@ -34,6 +34,7 @@ const artifactNames: [RegExp, string][] = [
   [/sigstore\.bundle/, 'Sigstore bundle'],
   [/spdx/, 'SBOM (SPDX)'],
   [/cyclonedx/, 'SBOM (CycloneDX)'],
+  [/cosign.*sbom/, 'SBOM'],
   [/in-toto|dsse|attestation/, 'Attestation'],
   [/sarif/, 'Scan report (SARIF)'],
   [/openvex/, 'VEX statement'],

@@ -4,28 +4,7 @@ import { Digest } from '../../components/Copy';
 import { Tile, Time } from '../../components/display';
 import { counted, dateOf, numberText, sizeText, sum } from '../../lib/format';
 import { parseImageConfig } from '../../model/imageConfig';
-
-function SignatureTile({ image }: { image: Image }) {
-  if (!image.IsSigned)
-    return (
-      <Tile name="Signature" tone="quiet">
-        None
-      </Tile>
-    );
-  const signatures = image.SignatureInfo ?? [];
-  const tools = [...new Set(signatures.map(({ Tool }) => Tool))].join(', ');
-  if (signatures.some(({ IsTrusted }) => IsTrusted))
-    return (
-      <Tile name="Signature" tone="good" detail={tools}>
-        Trusted
-      </Tile>
-    );
-  return (
-    <Tile name="Signature" detail={[tools, 'not verified'].filter(Boolean).join(', ')}>
-      Attached
-    </Tile>
-  );
-}
+import { SignatureTile } from './Signatures';
 
 function VulnerabilityTile({ scan }: { scan: Image['Vulnerabilities'] | undefined }) {
   // Without a scan the count is zero too, which must not look like a clean result.
@@ -73,7 +52,7 @@ export function ImageFacts({ target, variant }: { target: Target; variant: Varia
           >
             {numberText(summary.DownloadCount)}
           </Tile>
-          <SignatureTile image={summary} />
+          <SignatureTile signatures={summary.SignatureInfo} />
         </>
       ) : null}
       {kind === 'image' && <VulnerabilityTile scan={summary?.Vulnerabilities} />}

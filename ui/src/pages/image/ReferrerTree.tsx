@@ -1,5 +1,5 @@
 // The signatures, SBOMs and other artifacts that are attached to an image, and those attached to them.
-import { fetchCosignSignature, fetchReferrers } from '../../api/content';
+import { fetchCosignTag, fetchReferrers } from '../../api/content';
 import { Card, Time } from '../../components/display';
 import { Icon } from '../../components/Icon';
 import { Link } from '../../components/Link';
@@ -9,12 +9,18 @@ import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { artifactName, attestedDigest, type Descriptor } from '../../model/manifest';
 import type { ImageProps } from './ImageTabs';
+import { SignatureCard } from './Signatures';
 
 // Each referrer costs a request. The page of a referrer shows what these limits omit.
 const maxDepth = 3;
 const maxExpandedReferrers = 30;
 
-const cosignType = 'application/vnd.dev.cosign.simplesigning.v1+json';
+// The suffixes of cosign's tags, and the types that stand for their content.
+const cosignTypes = {
+  sig: 'application/vnd.dev.cosign.simplesigning.v1+json',
+  att: 'application/vnd.dsse.envelope.v1+json',
+  sbom: 'application/vnd.dev.cosign.artifact.sbom.v1+json',
+};
 
 interface Referrer {
   digest: string;
@@ -47,6 +53,17 @@ async function fetchTree(walk: Walk, digest: string, depth = 1): Promise<Referre
   );
 }
 
+async function fetchTagged(walk: Walk, subject: string): Promise<Referrer[]> {
+  const found = Object.entries(cosignTypes).map(async ([suffix, type]) => {
+    // A mirror asks its upstream for these tags, which may be down.
+    const digest = await fetchCosignTag(walk.repository, subject, suffix, walk.signal).catch(() => {
+      walk.complete = false;
+    });
+    return digest ? [{ digest, type, children: [] }] : [];
+  });
+  return (await Promise.all(found)).flat();
+}
+
 function Branch({ repository, referrers }: { repository: string; referrers: Referrer[] }) {
   if (referrers.length === 0) return null;
   return (
@@ -74,16 +91,13 @@ interface SubjectProps {
   digest: string;
   /** The other children of the subject's index. */
   siblings?: Descriptor[];
-  signedByCosign?: boolean;
 }
 
-function Subject({ repository, label, digest, siblings = [], signedByCosign }: SubjectProps) {
-  const tree = useQuery(['referrers', repository, digest, signedByCosign], async (signal) => {
+function Subject({ repository, label, digest, siblings = [] }: SubjectProps) {
+  const tree = useQuery(['referrers', repository, digest], async (signal) => {
     const walk = { repository, signal, expanded: 0, complete: true };
-    const referrers = await fetchTree(walk, digest);
-    const signature = signedByCosign && (await fetchCosignSignature(repository, digest, signal));
-    if (signature && !referrers.some((referrer) => referrer.digest === signature))
-      referrers.push({ digest: signature, type: cosignType, children: [] });
+    const [referrers, tagged] = await Promise.all([fetchTree(walk, digest), fetchTagged(walk, digest)]);
+    referrers.push(...tagged.filter((one) => !referrers.some((other) => other.digest === one.digest)));
     return { referrers, complete: walk.complete };
   });
   // BuildKit lists its attestations in the index instead of giving them a subject.
@@ -114,21 +128,19 @@ export function ReferrerTree({ reference: { repository, tag }, target, variant }
   const { digest, children } = target.manifest;
   const child = children.find((other) => other.digest === variant.manifest.digest);
   return (
-    <Card title="Signatures, SBOMs and other referrers">
-      <Subject
-        repository={repository}
-        label={tag ?? 'This manifest'}
-        digest={digest}
-        signedByCosign={target.summary?.SignatureInfo?.some(({ Tool }) => Tool === 'cosign')}
-      />
-      {child && (
-        <Subject
-          repository={repository}
-          label={child.platform || 'Chosen manifest'}
-          digest={child.digest}
-          siblings={children}
-        />
-      )}
-    </Card>
+    <>
+      <SignatureCard repository={repository} signatures={target.summary?.SignatureInfo ?? []} />
+      <Card title="Signatures, SBOMs and other referrers">
+        <Subject repository={repository} label={tag ?? 'This manifest'} digest={digest} />
+        {child && (
+          <Subject
+            repository={repository}
+            label={child.platform || 'Chosen manifest'}
+            digest={child.digest}
+            siblings={children}
+          />
+        )}
+      </Card>
+    </>
   );
 }

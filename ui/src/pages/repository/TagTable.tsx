@@ -1,11 +1,12 @@
 import type { ImageSummary } from '../../api/search';
 import { CopyButton } from '../../components/Copy';
-import { Platforms, SignatureBadge, Table, Time } from '../../components/display';
+import { Platforms, Table, Time } from '../../components/display';
 import { Link } from '../../components/Link';
 import { imagePath, imagePlatforms, pullSizeText } from '../../components/lists';
 import { preferredPullCommand } from '../../components/PullCommand';
 import { numberText, shortDigest } from '../../lib/format';
 import { kindNames } from '../../model/manifest';
+import { SignatureBadge } from '../../components/SignatureBadge';
 
 function TagRow({ image, checked, onToggle }: { image: ImageSummary; checked: boolean; onToggle: () => void }) {
   const command = preferredPullCommand(image.Kind, { repository: image.RepoName, tag: image.Tag });
@@ -17,7 +18,7 @@ function TagRow({ image, checked, onToggle }: { image: ImageSummary; checked: bo
       <th scope="row">
         <div class="row-title">
           <Link to={imagePath(image)}>{image.Tag}</Link>
-          {image.IsSigned && <SignatureBadge />}
+          <SignatureBadge signatures={image.SignatureInfo} />
         </div>
         <code class="detail" title={image.Digest}>
           {shortDigest(image.Digest)}

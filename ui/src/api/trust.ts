@@ -1,0 +1,46 @@
+// The keys and certificates that verify signatures. Only administrators may see or change them.
+import { withQuery } from '../lib/router';
+import { request, requestJson } from './http';
+
+export const storeNames = {
+  cosign: 'cosign public key',
+  ca: 'notation certificate authority',
+  signingAuthority: 'notation signing authority',
+  tsa: 'notation timestamp authority',
+};
+export type Store = keyof typeof storeNames;
+
+export interface TrustedKey {
+  id: string;
+  name: string;
+  store: Store;
+  algorithm: string;
+  addedAt: string;
+  addedBy: string;
+  /** Only certificates have these two. */
+  subject?: string;
+  expiresAt?: string;
+}
+
+const keysPath = '/v2/_hansa/admin/trust-keys';
+const uploadPath = (store: Store) => `/v2/_zot/ext/${store === 'cosign' ? 'cosign' : 'notation'}`;
+
+/** `stores` are those whose tool is enabled. There are none if verification is off. */
+export async function fetchTrust(signal: AbortSignal): Promise<{ stores: Store[]; keys: TrustedKey[] }> {
+  const { extensions } = await requestJson<{ extensions: { endpoints: string[] }[] }>('/v2/_oci/ext/discover', {
+    signal,
+  });
+  const offered = extensions.flatMap(({ endpoints }) => endpoints);
+  const stores = (Object.keys(storeNames) as Store[]).filter((store) => offered.includes(uploadPath(store)));
+  const { keys } = stores.length ? await requestJson<{ keys: TrustedKey[] }>(keysPath, { signal }) : { keys: [] };
+  return { stores, keys };
+}
+
+export const addTrustedKey = (store: Store, name: string, file: Blob) =>
+  request(withQuery(uploadPath(store), { name, truststoreType: store === 'cosign' ? undefined : store }), {
+    method: 'POST',
+    body: file,
+  });
+
+export const removeTrustedKey = ({ id, store }: TrustedKey) =>
+  request(withQuery(keysPath, { id, store }), { method: 'DELETE' });
