@@ -8,6 +8,7 @@
 //   cluster VERB [ARGUMENT]
 //   sync status | sync run [TARGET]
 //   auth REQUEST             see account_verbs.h
+//   trust REQUEST            see trust_verbs.h
 //   WORD [ARGUMENT]          see verbs.h
 //
 // The server responds with these lines and closes the connection:

@@ -18,6 +18,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 import hansa_testing as ht
 
 COSIGN, NOTATION = ht.CLIENTS / 'cosign/bin/cosign', ht.CLIENTS / 'notation'
+REVIEW = 'https://example.org/review'  # The predicate type of attestations.
 DAY = 24 * 3600
 
 
@@ -58,7 +59,7 @@ class Cosign(Signer):
 
     def attest(self, image, legacy=False):
         (self.home / 'predicate.json').write_text('{"reviewed": true}')
-        self.sign(image, '--predicate', 'predicate.json', '--type', 'https://example.org/review', legacy=legacy, verb='attest')
+        self.sign(image, '--predicate', 'predicate.json', '--type', REVIEW, legacy=legacy, verb='attest')
 
     def verify(self, image, legacy=False):
         """Returns the payloads that `cosign verify` accepts."""

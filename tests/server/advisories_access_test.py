@@ -56,6 +56,8 @@ FEATURE_ROUTES = [
     ('GET', '/zot/auth/callback', 'nothing'), ('GET POST', '/zot/auth/token', 'its own'),
     ('GET DELETE', '/v2/_hansa/admin/sessions', 'admin'), ('GET DELETE', '/v2/_hansa/admin/apikeys', 'admin'),
     ('GET POST', '/v2/_hansa/admin/signing-keys', 'admin'),
+    ('GET DELETE', '/v2/_hansa/admin/trust-keys', 'admin'), ('POST', '/v2/_zot/ext/cosign', 'admin'),
+    ('POST', '/v2/_zot/ext/notation', 'admin'),
     ('GET POST', '/v2/_zot/ext/search', 'login'), ('PUT', '/v2/_zot/ext/userprefs', 'its own'),
     ('GET', '/v2/_zot/ext/mgmt', 'nothing'), ('GET', '/v2/_hansa/assets/', 'nothing'), ('GET', '/v2/_hansa/me', 'login'),
     ('GET', '/v2/_hansa/mirrors', 'metrics'), ('GET', '/v2/_hansa/gc', 'metrics'),
@@ -78,6 +80,7 @@ class Matrix(ht.TestCase):
         super().setUp()
         config = rights_config()
         ht.merge(config, {'http': {'auth': {'apikey': True}}, 'extensions': {'search': {'enable': True}}})
+        config['extensions']['trust'] = {'cosign': True, 'notation': True}
         self.target = self.server(users={user: user for user in RIGHTS}, config=config)
         self.digest = self.target.push_image(NAME, 'v1', user='owner')
         self.image = self.target.request('GET', f'/v2/{NAME}/manifests/v1', user='owner').body

@@ -11,7 +11,9 @@ import pytest
 
 import hansa_testing as ht
 import search_catalog
+import signers
 import tokens
+import trust_testing as tt
 import ui_catalog
 from openid_provider import Provider
 
@@ -64,6 +66,28 @@ def shop_registry(directory, unit=1000):
             yield server
 
 
+def push_signed_images(server, key):
+    """Pushes what signatures.spec.ts expects. `key` makes the cosign signature."""
+    builder = signers.Certificate('builder', signers.Certificate('root', ca=True))
+    tt.manage(server, 'POST', f'{tt.NOTATION}?name=company', builder.chain[-1].pem)
+    by_notation, by_cosign, plain = (tt.push_subject(server, 'shop/orders', tag) for tag in ('notation', 'cosign', 'plain'))
+    for fields in ({'crit': [tt.SCHEME, tt.EXPIRY], tt.EXPIRY: tt.moment(-60)}, {}):
+        tt.attach(server, 'shop/orders', by_notation, tt.jws(builder, by_notation, fields), tt.JWS)
+    tt.attach(server, 'shop/orders', by_cosign, tt.bundle(key, by_cosign))
+    for suffix in ('att', 'sbom'):
+        tt.push_subject(server, 'shop/orders', f'{plain["digest"].replace(":", "-")}.{suffix}')
+
+
+@contextlib.contextmanager
+def signing_registry(directory, key):
+    config = with_ui(tt.config(directory))
+    ht.htpasswd(directory / 'users', USERS | tt.USERS)
+    config['http']['accessControl']['adminPolicy']['users'].append('alice')
+    with ht.Server(directory / 'signing', config=config) as server:
+        push_signed_images(server, key)
+        yield server
+
+
 @pytest.mark.slow
 @pytest.mark.release_only
 class Shop(ht.TestCase):
@@ -110,6 +134,11 @@ class OtherDeployments(ht.TestCase):
         config['http']['auth']['bearer'] = issuer.config()
         self.server(port=port, config=config)
         run_playwright('providers', url + '/', HANSA_PROVIDER=provider.issuer, HANSA_TOKEN=issuer.token(sub='robot'))
+
+    def test_verdicts_on_signatures_and_trusted_keys(self):
+        key = tt.new_key()
+        server = self.enterContext(signing_registry(self.directory, key))
+        run_playwright('signatures', f'http://127.0.0.1:{server.port}/', HANSA_PUBLIC_KEY=tt.public_pem(key).decode())
 
     def test_path_prefix_must_not_be_a_page(self):
         server = ht.Server(self.directory, config=with_ui({'http': {'externalUrl': 'http://hub.example/image/eu'}}))

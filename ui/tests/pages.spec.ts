@@ -17,6 +17,7 @@ const pages: Record<string, string> = {
   '/user/apikey': 'There are no API keys',
   '/user/sessions': 'this browser',
   '/admin': 'alice',
+  '/admin/trust': 'does not verify signatures',
   '/cluster': 'Single node',
   '/cluster/storage': 'shop/orders',
   '/cluster/mirrors': '1 copied',

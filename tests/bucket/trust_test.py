@@ -1,0 +1,81 @@
+"""Signatures on a bucket: the import of zot's keys from AWS Secrets Manager, and signatures that cannot be read."""
+import json
+
+import bucket_testing as bt
+import hansa_testing as ht
+import search_catalog
+import signers
+import store_proxy
+import store_servers
+import trust_testing as tt
+
+
+class SecretsManager:
+    """Answers for Secrets Manager, for which no test server exists, with one secret on each page. zot expects the
+    service at the endpoint of DynamoDB, so this is a fault of the proxy in front of that.
+    """
+
+    def __init__(self, secrets):
+        self.secrets, self.calls, self.denies = secrets, 0, False
+
+    def __call__(self, handler, request):
+        service, _, operation = handler.headers.get('X-Amz-Target', '').partition('.')
+        if service != 'secretsmanager':
+            return handler.relay(request)
+        self.calls += 1
+        status, answer = 400, {'__type': 'AccessDeniedException', 'message': 'not authorized'}
+        if not self.denies and '/secretsmanager/aws4_request' in handler.headers['Authorization']:
+            status, answer = 200, getattr(self, operation)(**json.loads(handler.body))
+        body = json.dumps(answer).encode()
+        return handler.answer(status, [('Content-Length', len(body))], body)
+
+    def ListSecrets(self, Filters, MaxResults, NextToken='0'):
+        [(field, [prefix])] = [(entry['Key'].title(), entry['Values']) for entry in Filters]
+        listed = [{'Name': name, 'Description': description} for name, (description, _) in self.secrets.items()]
+        found, page = [secret for secret in listed if secret[field].startswith(prefix)], int(NextToken)
+        return {'SecretList': found[page:page + 1]} | ({'NextToken': str(page + 1)} if page + 1 < len(found) else {})
+
+    def GetSecretValue(self, SecretId):
+        return {'SecretString': tt.encode(self.secrets[SecretId][1])}
+
+
+class Trust(bt.TestCase):
+    def test_zots_secrets_are_imported_once(self):
+        first, second, other = (tt.public_pem(tt.new_key()) for _ in range(3))
+        root, unused = signers.Certificate('root', ca=True).pem, signers.Certificate('unused', ca=True).pem
+        service = SecretsManager({'1a': ('cosign public key', first), '2b': ('cosign public key', second),
+                                  'draft': ('cosign public key of a test', other),
+                                  'ca/default/3c': ('notation certificate', root), 'ca/default2/4d': ('', unused)})
+        proxy = self.proxy(bt.server_url('dynamodb'))
+        proxy.fault, service.denies = service, True
+        server = self.server(config=tt.config(self.directory) | self.store.config(cacheDriver=store_servers.dynamodb_driver(proxy.url)))
+        self.assertRegex(server.log(), "failed to import zot's trusted keys.*AccessDenied")
+        service.denies = False
+        server.stop()
+        server.start()
+        self.assertCountEqual([key['pem'].encode() for key in tt.manage(server, 'GET', tt.KEYS)], [first, second, root])
+        calls = service.calls
+        server.stop()
+        server.start()
+        self.assertEqual(service.calls, calls)
+
+    def test_a_signature_that_cannot_be_read_is_pending_until_it_can(self):
+        proxy, key = self.proxy(), tt.new_key()
+        config = tt.config(self.directory) | self.store.config(proxy.url)
+        writer = self.server('writer', config=config)
+        tt.manage(writer, 'POST', tt.COSIGN, tt.public_pem(key))
+        subject = tt.push_subject(writer, 'app', 'v1')
+        content = tt.bundle(key, subject).ljust(7777)
+        tt.attach(writer, 'app', subject, content)
+        [object_key] = self.store.keys_of_size(len(content))
+        reader = self.server('reader', config=config)
+        body = json.dumps({'query': '{Image(image: "app:v1") {SignatureInfo {IsTrusted Status}}}'})
+
+        def answer():
+            response = reader.request('POST', search_catalog.PATH, body, {'Content-Type': 'application/json'})
+            return ((json.loads(response.body).get('data') or {}).get('Image') or {}).get('SignatureInfo')
+
+        with proxy.failing(store_proxy.only(lambda request: request.path.endswith(object_key), store_proxy.error(403, 'AccessDenied'))):
+            ht.wait_for(answer, 120, 'the image is indexed')
+            self.assertEqual(answer(), [{'IsTrusted': False, 'Status': 'PENDING'}])
+        self.assertEqual(tt.statuses(reader, 'app'), {'v1': ['TRUSTED']})
