@@ -32,6 +32,7 @@
 #include "server/application.h"
 #include "server/bearer_login.h"
 #include "server/data_directory.h"
+#include "server/event_service.h"
 #include "server/ldap_login.h"
 #include "server/logins.h"
 #include "server/openid_login.h"
@@ -136,6 +137,7 @@ int verify(const std::string& file) {
   if (const auto usable = server::check_bearer_files(loaded->http.auth.bearer); !usable) {
     warnings.push_back(usable.error().message);
   }
+  if (const auto usable = server::check_sink_files(loaded->events); !usable) warnings.push_back(usable.error().message);
   for (const auto& warning : warnings) {
     std::fprintf(stderr, "hansa: %s: warning: %s\n", file.c_str(), warning.c_str());
   }

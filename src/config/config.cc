@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "config/check.h"
+#include "config/events.h"
 #include "config/reader.h"
 #include "config/units.h"
 
@@ -252,6 +253,7 @@ Result<Config> parse(const std::string& file, std::string_view text, const Refer
   out.audit_output = in.text("log.audit");
   read_extensions(in, out, problems);
   out.sync = read_sync(in, problems);
+  out.events = read_events(in, problems);
   hide_referenced_values(references, problems);
   if (!problems.errors.empty()) return make_error(ErrorCode::invalid, Subject::config, lines(file, problems.errors));
   out.warnings = problems.warnings;

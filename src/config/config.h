@@ -16,6 +16,7 @@
 #include "config/references.h"
 #include "config/storage.h"
 #include "config/sync.h"
+#include "events/settings.h"
 #include "http/server/rate_limits.h"
 #include "http/server/server.h"
 #include "io/time.h"
@@ -59,6 +60,7 @@ struct Config {
   Http http;
   Cluster cluster;
   Sync sync;
+  events::Settings events;
   Extensions extensions;
   LogLevel log_level = LogLevel::info;
   std::string log_output;                                               // Path. Empty means standard output.

@@ -45,7 +45,7 @@ bool auth_change_needs_restart(const config::Http& now, const config::Http& fres
 std::map<std::string, std::string> reloadable_rules(const config::Config& config) {
   auto rules = rules_of(config);
   std::map<std::string, std::string> out;
-  for (const char* name : {"http.accessControl", "extensions.sync"}) out[name] = rules[name];
+  for (const char* name : {"http.accessControl", "extensions.sync", "extensions.events"}) out[name] = rules[name];
   return out;
 }
 
@@ -103,7 +103,11 @@ void Application::reload() {
       config_.log_level = fresh->log_level;
       log_.set_level(config_.log_level);
       all_read = reload_sync(fresh->sync);
-      if (!extensions_->reload(*fresh)) all_read = false;
+      if (extensions_->reload(*fresh)) {
+        config_.events = fresh->events;
+      } else {
+        all_read = false;
+      }
       io::asio::run_and_wait(loops_->executor(0), update_node_rules(node_.get(), reloadable_rules(config_)));
     }
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/events.h"
 #include "config/units.h"
 #include "io/asio/scheduling.h"
 #include "managed_etcd/supervisor.h"
@@ -54,6 +55,9 @@ std::map<std::string, std::string> rules_of(const config::Config& config) {
       {"storage.gcInterval", config::format_duration(config.storage.gc_interval)},
       {"http.accessControl", fingerprint(access)}};
   if (!config.sync.registries.empty()) rules.emplace("extensions.sync", fingerprint(shared_sync_settings(config.sync)));
+  if (!config.events.sinks.empty()) {
+    rules.emplace("extensions.events", fingerprint(config::shared_event_settings(config.events)));
+  }
   if (const auto& window = config.storage.gc_window) rules.emplace("storage.gcTimeWindow", to_string(*window));
   for (const config::SubPath& path : config.storage.sub_paths) {
     const std::string collection = std::string(path.gc ? "gc " : "no gc ") + config::format_duration(path.gc_delay);

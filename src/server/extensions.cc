@@ -4,12 +4,14 @@
 #include <iterator>
 #include <utility>
 
+#include "server/event_service.h"
 #include "server/trust_extension.h"
 
 namespace hansa::server {
 
 // Extensions start in this order and stop in reverse, so a later one can use an earlier one.
 Extensions::Extensions(ExtensionPorts ports) : ports_(std::move(ports)) {
+  add<EventService>();
   trust_ = &add<TrustExtension>();
 }
 
