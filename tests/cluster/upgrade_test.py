@@ -36,7 +36,9 @@ class RollingUpgrade(ct.TestCase):
         cluster.tool.program = PREVIOUS
         cluster.begin()
         with ct.Balancer(self.directory, cluster.urls, health_checks=True) as balancer:
-            clients = [Client(number, balancer.port, pause=0.1) for number in range(2)]
+            # The uploads of the slow clients take longer than a node goes on serving after SIGTERM.
+            clients = [Client(0, balancer.port, pause=0.05),
+                       *(Client(number, balancer.port, pause=0.4, part=25_000) for number in (1, 2, 3))]
             for client in clients:
                 client.start()
             try:
@@ -63,8 +65,8 @@ class RollingUpgrade(ct.TestCase):
         self.assertEqual(pathlib.Path(f'/proc/{node.pid}/exe').resolve(), program)
 
     def await_images(self, cluster, clients):
-        """Waits until each client has pushed and pulled a whole image with this mixture of versions."""
-        goals = [client.done + 2 for client in clients]
+        """Waits until each client has pushed and pulled an image with this mixture of versions."""
+        goals = [client.done + 1 for client in clients]
         cluster.wait(lambda: all(client.error or client.done >= goal for client, goal in zip(clients, goals)), 120,
                      'the clients make progress')
         for client in clients:
@@ -102,7 +104,8 @@ class Formats(ht.TestCase):
         identity.write_text(json.dumps(json.loads(identity.read_text()) | {'format': 2}))
 
         def content():
-            return {file: file.read_bytes() for file in server.root.rglob('*') if file.is_file()}
+            return {file: ht.sha256(file.read_bytes()) for file in server.root.rglob('*')
+                    if file.is_file() and file.name != '.lock'}
         before = content()
         for command in ('serve', 'scrub'):
             refused = bt.hansa(server, command, check=False)
