@@ -111,7 +111,9 @@ std::vector<char*> environment_of_etcd() {
     std::string name(*entry, std::strcspn(*entry, "="));
     std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
     const bool needed = name == "etcd_unsupported_arch";  // Some builds exit without it.
-    if (needed || (!name.starts_with("etcd_") && !name.ends_with("_proxy"))) out.push_back(*entry);
+    // systemd logs a warning if a process other than Hansa reports that it is ready.
+    const bool unwanted = name.starts_with("etcd_") || name.ends_with("_proxy") || name == "notify_socket";
+    if (needed || !unwanted) out.push_back(*entry);
   }
   out.push_back(nullptr);
   return out;
