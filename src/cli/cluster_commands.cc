@@ -69,7 +69,7 @@ std::string missing_text(const nlohmann::json& member) {
   return out;
 }
 
-void print_table(const std::vector<std::vector<std::string>>& rows) {
+void print_rows(const std::vector<std::vector<std::string>>& rows) {
   std::vector<std::size_t> widths;
   for (const auto& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
@@ -135,7 +135,7 @@ void print_stateless_members(const nlohmann::json& status) {
                     alive ? text(member, "uploads") : "unknown", alive ? percent_free(member) : "unknown",
                     text(member, "version"), text(member, "url")});
   }
-  print_table(rows);
+  print_rows(rows);
   const auto bucket = status.value("bucket", nlohmann::json::object());
   std::printf("\n");
   for (const auto& store : bucket.value("stores", nlohmann::json::array())) {
@@ -156,7 +156,7 @@ void print_storing_members(const nlohmann::json& status) {
                     yes_no(member, "alive"), yes_no(member, "in_layout"), alive ? percent_free(member) : "unknown",
                     alive ? missing_text(member) : "unknown", text(member, "version"), text(member, "url")});
   }
-  print_table(rows);
+  print_rows(rows);
 }
 
 // Prints how far an upgrade has come. A server of an earlier version reports no format.
@@ -206,7 +206,7 @@ void print_status(const nlohmann::json& status) {
                       voter_role(voter)});
     }
     std::printf("\n");
-    print_table(rows);
+    print_rows(rows);
   }
   const auto problems = status.value("degraded", std::vector<std::string>{});
   if (health_text(status) != "healthy") std::printf("\n");
