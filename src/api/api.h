@@ -52,8 +52,8 @@ struct Services {
   std::shared_ptr<BodyMemory> bodies = std::make_shared<BodyMemory>();  // Budget for request bodies.
   // Budget for response bodies. It is separate so that slow readers cannot block pushes.
   std::shared_ptr<BodyMemory> responses = std::make_shared<BodyMemory>();
-  // Returns the current value of storage.hydrateBlobOnRead. An empty function counts as false.
-  std::function<bool()> hydrate_blobs = nullptr;
+  // Returns the current hydrateBlobOnRead of the repository's store. An empty function counts as false.
+  std::function<bool(const oci::RepositoryName&)> hydrate_blobs = nullptr;
 };
 
 // Returns a handler that serves `routes` as well as /livez, /readyz, /startupz and the metrics. Example:

@@ -33,6 +33,7 @@
 #include "server/bearer_login.h"
 #include "server/data_directory.h"
 #include "server/event_service.h"
+#include "server/in_place_imports.h"
 #include "server/ldap_login.h"
 #include "server/logins.h"
 #include "server/openid_login.h"
@@ -321,12 +322,40 @@ int remove_originals_command(const std::string& file) {
   if (config->storage.bucket) return adoption_command(*config, "remove-originals");
   const std::string& root = config->storage.root;
   if (const auto refused = server::check_not_root(root); !refused) return fail(refused.error());
-  const auto removed = importer::remove_originals(*io::asio::posix_disk(), root);
-  if (!removed) return fail(removed.error());
-  for (const auto& kept : removed->kept) std::printf("kept: %s\n", kept.c_str());
-  std::printf("removed %zu files and %zu complete OCI layouts; %s/%s lists what was not imported\n", removed->files,
-              removed->layouts, root.c_str(), std::string(importer::import_marker).c_str());
-  return 0;
+  auto imports = server::in_place_imports(config->storage);
+  std::erase_if(imports, [](const importer::ImportOptions& one) {
+    std::error_code ignored;
+    return !std::filesystem::exists(std::filesystem::path(one.source) / importer::import_marker, ignored);
+  });
+  if (imports.empty()) imports.push_back({.source = root, .repository = {}});  // Its error says that there is none.
+  int status = 0;
+  for (const importer::ImportOptions& one : imports) {
+    const auto removed = importer::remove_originals(*io::asio::posix_disk(), one.source, root);
+    if (!removed) {
+      status = fail(removed.error());
+      continue;
+    }
+    for (const auto& kept : removed->kept) std::printf("kept: %s\n", kept.c_str());
+    std::printf("removed %zu files and %zu complete OCI layouts; %s/%s lists what was not imported\n", removed->files,
+                removed->layouts, one.source.c_str(), std::string(importer::import_marker).c_str());
+  }
+  return status;
+}
+
+// Returns the options for `source`, which may be one of the configuration's own directories.
+importer::ImportOptions import_options(const config::Storage& storage, const std::string& source,
+                                       const ImportArguments& arguments) {
+  importer::ImportOptions options{.source = source, .repository = {}};
+  if (!storage.bucket) {
+    const auto own = server::in_place_imports(storage);
+    if (const auto found = std::ranges::find(own, source, &importer::ImportOptions::source); found != own.end()) {
+      options = *found;
+    }
+  }
+  options.repository = arguments.repository;
+  options.copy = arguments.copy || storage.bucket.has_value();
+  options.overwrite = arguments.overwrite;
+  return options;
 }
 
 int import_command(const ImportArguments& arguments) {
@@ -341,13 +370,8 @@ int import_command(const ImportArguments& arguments) {
   if (!log) return fail(log.error());
   OfflineNode offline(*config, **log);
   if (const auto started = start_offline(offline, *config); !started) return fail(started.error());
-  const bool on_bucket = config->storage.bucket.has_value();
-  const bool in_place = source == config->storage.root && !on_bucket;
-  importer::ImportOptions options{.source = source,
-                                  .repository = arguments.repository,
-                                  .copy = arguments.copy || on_bucket,
-                                  .overwrite = arguments.overwrite,
-                                  .in_place = in_place};
+  importer::ImportOptions options = import_options(config->storage, source, arguments);
+  const bool in_place = options.in_place;
   std::optional<importer::UnpackedArchive> archive;
   if (std::error_code ignored; std::filesystem::is_regular_file(source, ignored)) {
     std::fprintf(stderr, "hansa: unpacking %s\n", source.c_str());

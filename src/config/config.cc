@@ -204,13 +204,8 @@ std::string read_root(const Reader& in, Problems& problems) {
   if (root.empty() && in.has("storage.storageDriver")) {
     if (const auto state = default_state_directory()) root = *state + "-cache";
   }
-  if (root.empty()) {
-    problems.error("storage.rootDirectory", "is missing; set it to the data directory");
-    return root;
-  }
-  root = std::filesystem::absolute(root).lexically_normal().string();
-  while (root.size() > 1 && root.ends_with('/')) root.pop_back();
-  return root;
+  if (root.empty()) problems.error("storage.rootDirectory", "is missing; set it to the data directory");
+  return absolute_directory(root);
 }
 
 std::string lines(const std::string& file, const std::vector<std::string>& list) {

@@ -161,12 +161,12 @@ TEST(Config, ErrorsNameTheKeyAndTheRemedy) {
       {with(R"(,"http":{"accessControl":{"repositories":{"**":{"defaultPolicy":["read"]}}}})"),
        {"http.accessControl", "no way to log in"}},
       {R"({"storage":{"rootDirectory":"/d","gcDelay":"-1h"}})", {"storage.gcDelay", "negative"}},
-      {R"({"storage":{"rootDirectory":"/d","gcInterval":"0"}})", {"storage.gcInterval", "not implemented yet"}},
+      {R"({"storage":{"rootDirectory":"/d","gcInterval":"0"}})", {"storage.gcInterval", "not supported"}},
       {R"({"storage":{"rootDirectory":"/d","maxRepos":5}})", {"storage.maxRepos: not implemented yet"}},
       {R"({"storage":{"rootDirectory":"/d","gcTimeWindow":"01:00-01:00"}})",
        {"storage.gcTimeWindow: must be two different times"}},
       {R"({"storage":{"rootDirectory":"/d","subPaths":{"/a":{"rootDirectry":"/b"}}}})",
-       {"storage.subPaths: not implemented yet", "storage.subPaths./a.rootDirectry: unknown key", "\"rootDirectory\""}},
+       {"storage.subPaths./a.rootDirectry: unknown key", "\"rootDirectory\""}},
   };
   for (const auto& invalid : cases) {
     const std::string message = error_of(invalid.text);
@@ -270,7 +270,7 @@ TEST(Config, ReportsYamlErrors) {
   EXPECT_THAT(error_of("storage: [", "c.yaml"), HasSubstr("not valid YAML: line 1"));
   EXPECT_THAT(error_of("storage:\n  gc: true\n  GC: true\n", "c.yaml"), HasSubstr("line 3, column 3"));
   EXPECT_THAT(error_of("a: 1\n---\nb: 1\n", "c.yaml"), HasSubstr("more than one document"));
-  EXPECT_THAT(error_of("x", "c.toml"), HasSubstr("not implemented yet"));
+  EXPECT_THAT(error_of("x", "c.toml"), HasSubstr("not supported"));
   EXPECT_THAT(error_of("", "c.yaml"), HasSubstr("no key"));
 }
 

@@ -61,7 +61,7 @@ const std::array<Key, 48> storage_rows =
      "Keep those pulled within this duration"},
     {"storage.cacheSize", text, built, "10GiB", "Maximum size of the local cache of the blobs in a bucket"},
     {"storage.subPaths", map, built, "",
-     "Additional stores in buckets, selected by the first component of the repository name"},
+     "Separate settings or buckets, selected by the first component of the repository name"},
     {"storage.subPaths.*", object, built, "", "One store"},
     {"log", object, built, "", "Logging"},
     {"log.level", text, built, "info", "Minimum level: debug, info, warn or error"},

@@ -1,6 +1,7 @@
 #include "config/storage.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,7 +43,7 @@ void read_collection(const Reader& in, StoreSettings& out, Problems& problems) {
   }
   if (out.gc && out.gc_interval == io::Duration::zero()) {
     problems.error("storage.gcInterval",
-                   "0 (collect once) is not implemented yet; use a duration, or set storage.gc to false");
+                   "0 (collect once) is not supported; use a duration, or set storage.gc to false");
   }
   out.retention = read_retention(in, out.gc_delay, problems);
   const std::pair<const char*, io::Duration> graces[] = {{"storage.gcDelay", out.gc_delay},
@@ -65,9 +66,14 @@ void read_store(const Reader& in, const std::string& section, bool gc_default, S
   if (!out.gc) warn_without_gc(in, section, problems);
   out.bucket = read_storage_driver(in, problems);
   if (out.bucket) out.bucket->section = section + ".storageDriver";
+  out.hydrate_blobs = in.flag("storage.hydrateBlobOnRead");
   out.redirect_blob_url = in.flag("storage.redirectBlobURL");
   if (out.redirect_blob_url && !in.has("storage.storageDriver")) {
     problems.error("storage.redirectBlobURL", "needs a bucket; set " + section + ".storageDriver, or remove it");
+  }
+  if (!out.redirect_blob_url && !in.text("storage.storageDriver.redirectendpoint").empty()) {
+    problems.warn("storage.storageDriver.redirectendpoint",
+                  "has no effect while " + section + ".redirectBlobURL is false");
   }
 }
 
@@ -77,7 +83,8 @@ void append_relocated(const std::vector<std::string>& messages, const std::strin
   for (const auto& message : messages) out.push_back(section + message.substr(std::string_view("storage").size()));
 }
 
-SubPath read_sub_path(const std::string& route, const Value& value, const Storage& storage, Problems& problems) {
+SubPath read_sub_path(const std::string& route, const Value& value, const std::string& data_directory,
+                      Problems& problems) {
   const std::string section = "storage.subPaths." + route;
   if (route.rfind('/') != 0 || !oci::RepositoryName::parse(route.substr(1))) {
     problems.error(section, "must be named by / and the first component of repository names, such as /team");
@@ -92,9 +99,11 @@ SubPath read_sub_path(const std::string& route, const Value& value, const Storag
   if (in.has("storage.cacheDriver")) {
     own.warn("storage.cacheDriver", "has no effect, because all stores share the metadata of the default store");
   }
-  if (in.has("storage.hydrateBlobOnRead") && in.flag("storage.hydrateBlobOnRead") != storage.hydrate_blobs) {
-    own.error("storage.hydrateBlobOnRead",
-              "not implemented yet for one store; give storage.hydrateBlobOnRead this value");
+  if (!out.bucket) out.zot_root = absolute_directory(in.text("storage.rootDirectory"));
+  if (!out.zot_root.empty() && out.zot_root != data_directory) {
+    own.warn("storage.rootDirectory",
+             "is only read once, to import zot's images; the blobs of all routes are stored in " + data_directory +
+                 ", which needs the space for them");
   }
   append_relocated(own.errors, section, problems.errors);
   append_relocated(own.warnings, section, problems.warnings);
@@ -120,18 +129,23 @@ void read_sub_paths(const Reader& in, Storage& out, Problems& problems) {
   constexpr std::string_view key = "storage.subPaths";
   const Value* routes = in.find(key);
   if (routes == nullptr || routes->fields.empty()) return;
-  const auto has_bucket = [](const Value::Field& route) { return route.value.find("storageDriver") != nullptr; };
-  if (!in.has("storage.storageDriver") || !std::ranges::all_of(routes->fields, has_bucket)) {
+  const auto differs = [&in](const Value::Field& route) {
+    return (route.value.find("storageDriver") != nullptr) != in.has("storage.storageDriver");
+  };
+  if (std::ranges::any_of(routes->fields, differs)) {
     problems.error(key,
-                   "not implemented yet for local disks; give storage and each sub-path a storageDriver, or "
-                   "remove it");
+                   "cannot mix local disks and buckets; give a storageDriver either to storage and to each sub-path, "
+                   "or to none of them");
     return;
   }
   if (routes->fields.size() > max_sub_paths) {
     problems.error(key, "may have at most " + std::to_string(max_sub_paths) + " entries");
     return;
   }
-  for (const auto& [route, value] : routes->fields) out.sub_paths.push_back(read_sub_path(route, value, out, problems));
+  const std::string data_directory = absolute_directory(in.text("storage.rootDirectory"));
+  for (const auto& [route, value] : routes->fields) {
+    out.sub_paths.push_back(read_sub_path(route, value, data_directory, problems));
+  }
   std::ranges::sort(out.sub_paths, {}, &SubPath::route);
   check_stores_are_separate(out, problems);
 }
@@ -148,10 +162,16 @@ std::uint64_t read_cache_size(const Reader& in, Problems& problems) {
 
 }  // namespace
 
+std::string absolute_directory(const std::string& path) {
+  if (path.empty()) return path;
+  std::string directory = std::filesystem::absolute(path).lexically_normal().string();
+  while (directory.size() > 1 && directory.ends_with('/')) directory.pop_back();
+  return directory;
+}
+
 Storage read_storage(const Reader& in, Problems& problems) {
   Storage out;
   read_store(in, "storage", /*gc_default=*/true, out, problems);
-  out.hydrate_blobs = in.flag("storage.hydrateBlobOnRead");
   out.verify_every = in.duration("storage.verifyEvery");
   if (out.verify_every < io::Duration::zero()) problems.error("storage.verifyEvery", "must not be negative");
   out.cache_size = read_cache_size(in, problems);

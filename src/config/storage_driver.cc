@@ -79,10 +79,20 @@ void read_s3_keys(const DriverSection& in, S3Settings& out) {
   }
 }
 
+std::string read_redirect_endpoint(const DriverSection& in) {
+  std::string url = in.endpoint("redirectendpoint");
+  const std::size_t scheme_end = url.find("://");
+  if (!url.empty() && (scheme_end == std::string::npos || url.find('/', scheme_end + 3) != std::string::npos)) {
+    in.error("redirectendpoint", "must be a URL like https://host[:port], with a scheme and without a path");
+  }
+  return url;
+}
+
 S3Settings read_s3(const DriverSection& in) {
   S3Settings out;
   out.bucket = read_bucket_name(in, "bucket");
   out.endpoint = in.endpoint("regionendpoint");
+  out.redirect_endpoint = read_redirect_endpoint(in);
   out.region = in.plain_name("region");
   read_s3_keys(in, out);
   out.path_style = in.has("forcepathstyle") ? in.flag("forcepathstyle") : !out.endpoint.empty();
@@ -171,7 +181,7 @@ AzureSettings read_azure(const DriverSection& in) {
   if (out.realm.empty()) out.realm = AzureSettings{}.realm;
   out.service_url = in.endpoint("serviceurl");
   if (in.flag("skipverify")) {
-    in.error("skipverify", "not implemented yet for azure; add the server's CA to the system's certificates instead");
+    in.error("skipverify", "is not supported for azure; add the server's CA to the system's certificates instead");
   }
   const std::string type = read_azure_credentials(in, out);
   const bool has_key = !out.account_key.empty() || !out.connection_string.empty();

@@ -67,7 +67,7 @@ Result<Value> parse_file(const std::string& file, std::string_view text) {
   for (const std::string_view other : {".toml", ".hcl", ".ini", ".properties", ".env"}) {
     if (file.ends_with(other)) {
       return make_error(ErrorCode::unsupported, Subject::config,
-                        file + ": this file format is not implemented yet; use JSON or YAML");
+                        file + ": this file format is not supported; use JSON or YAML");
     }
   }
   const bool braces = first != std::string_view::npos && text[first] == '{';

@@ -147,11 +147,14 @@ io::Task<Result<void>> DiskLayouts::import_blobs(OciLayout layout, std::vector<o
 io::Task<Result<void>> DiskLayouts::import_file(oci::RepositoryName repository, oci::Digest digest, std::string path) {
   auto check_file = [this, &path] { return require_plain_file(path, copy_ ? O_RDONLY : O_RDWR); };
   Result<void> imported = co_await io::blocking(io::Pool::disk, std::move(check_file));
-  if (imported && copy_) {
+  bool copy = imported && copy_;
+  if (imported && !copy) {
+    imported = co_await registry_.adopt_blob(access_, repository, digest, path);
+    copy = !imported && imported.error().code == ErrorCode::unsupported && copy_across_file_systems_;
+  }
+  if (copy) {
     FileSource source(path);
     imported = co_await registry_.push_blob(access_, std::move(repository), digest, source);
-  } else if (imported) {
-    imported = co_await registry_.adopt_blob(access_, std::move(repository), digest, path);
   }
   if (imported) co_return imported;
   Error error = std::move(imported).error();

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "auth/access.h"
+#include "importer/import.h"
 #include "importer/layout/layout_access.h"
 #include "registry/registry.h"
 
@@ -11,9 +12,13 @@ namespace hansa::importer {
 
 class DiskLayouts final : public LayoutAccess {
  public:
-  // `registry` must outlive this object. See ImportOptions for the flags.
-  DiskLayouts(registry::Registry& registry, bool copy, bool overwrite)
-      : registry_(registry), copy_(copy), overwrite_(overwrite), access_({}, auth::allow_everything()) {}
+  // `registry` must outlive this object.
+  DiskLayouts(registry::Registry& registry, const ImportOptions& options)
+      : registry_(registry),
+        copy_(options.copy),
+        copy_across_file_systems_(options.copy_across_file_systems),
+        overwrite_(options.overwrite),
+        access_({}, auth::allow_everything()) {}
 
   io::Task<Result<std::string>> read_index(OciLayout layout) override;
   Entries in_order_of_push(const LayoutIndex& index, const OciLayout& layout) override;
@@ -32,6 +37,7 @@ class DiskLayouts final : public LayoutAccess {
 
   registry::Registry& registry_;
   const bool copy_;
+  const bool copy_across_file_systems_;
   const bool overwrite_;
   const auth::Access access_;
 };

@@ -85,6 +85,15 @@ void check_symlink(const fs::path& source, const fs::path& link, std::size_t dep
   ++report.transient_problems;
 }
 
+std::vector<fs::path> layouts_of(const ImportOptions& options, ImportReport& report) {
+  std::vector<fs::path> found;
+  find_layouts(options.source, options.source, max_layout_depth, found, report);
+  for (const std::string& directory : options.excluded) {
+    std::erase_if(found, [&](const fs::path& layout) { return layout.string().starts_with(directory + "/"); });
+  }
+  return found;
+}
+
 io::Task<void> run_importer(Importer* importer, std::vector<OciLayout> layouts) {
   co_await importer->run(std::move(layouts));
 }
@@ -169,11 +178,10 @@ Result<void> write_marker(const std::string& root, std::string_view name, const 
   return pki::replace_file(*io::asio::posix_disk(), root + "/" + std::string(name), text, io::OpenMode::create);
 }
 
-void log_changed_layouts(const std::string& root, Logger& log) {
-  std::vector<fs::path> found;
+void log_changed_layouts(const ImportOptions& options, Logger& log) {
+  const std::string& root = options.source;
   ImportReport seen;
-  find_layouts(root, root, max_layout_depth, found, seen);
-  for (const auto& layout : found) {
+  for (const auto& layout : layouts_of(options, seen)) {
     if (!changed_since_import(root, layout.string())) continue;
     log.warn(
         "another registry changed an OCI layout after the import; its new images are missing until you import again",
@@ -217,10 +225,9 @@ Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& 
                                     Logger& log) {
   if (!options.in_place) HANSA_CHECK(require_readable_format(options.source));
   HANSA_CHECK(require_idle(options.source));
-  DiskLayouts access(registry, options.copy, options.overwrite);
+  DiskLayouts access(registry, options);
   Importer importer(access, log);
-  std::vector<fs::path> found;
-  find_layouts(options.source, options.source, max_layout_depth, found, importer.report());
+  const std::vector<fs::path> found = layouts_of(options, importer.report());
   std::vector<OciLayout> layouts;
   // Skip unchanged layouts, because importing them again would undo later deletes and tag moves.
   const std::set<std::string> before = options.in_place ? imported_layouts(options.source) : std::set<std::string>();
@@ -231,7 +238,10 @@ Result<ImportReport> import_layouts(registry::Registry& registry, io::Executor& 
       continue;
     }
     const auto name = oci::RepositoryName::parse(repository_name(path, options));
-    if (name) {
+    if (name && options.serves && !options.serves(*name)) {
+      importer.report().problems.push_back(path.string() + ": storage.subPaths assigns " + name->text() +
+                                           " to another directory, so zot did not serve it from here");
+    } else if (name) {
       layouts.push_back(
           {.path = path.string(), .repository = *name, .from_registry = is_registry_storage(path, options.source)});
     } else {
@@ -248,12 +258,11 @@ Result<void> import_at_start(registry::Registry& registry, io::Executor& executo
   std::error_code ignored;
   HANSA_CHECK(require_idle(options.source));
   if (fs::is_regular_file(marker, ignored)) {
-    log_changed_layouts(options.source, log);
+    log_changed_layouts(options, log);
     return {};
   }
-  std::vector<fs::path> found;
   ImportReport seen;
-  find_layouts(options.source, options.source, max_layout_depth, found, seen);
+  const std::vector<fs::path> found = layouts_of(options, seen);
   if (seen.inaccessible.empty()) seen.inaccessible = find_inaccessible_file(found, options.stop);
   if (options.stop && options.stop()) {
     return make_error(ErrorCode::cancelled, Subject::file, options.source + ": stopped before the import began");

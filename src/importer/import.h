@@ -35,12 +35,17 @@ struct ImportOptions {
   bool copy = false;       // Copy blobs instead of linking them, as needed across file systems.
   // Replace tags that point to another image. Otherwise they are kept and reported as problems.
   bool overwrite = false;
-  bool in_place = false;  // `source` is the registry's data directory. Layouts that were imported earlier are skipped.
-  bool in_use = false;    // For import_at_start(): the registry already has images.
+  bool in_place =
+      false;            // `source` is a rootDirectory of the registry. Layouts that were imported earlier are skipped.
+  bool in_use = false;  // For import_at_start(): the registry already has images.
   // For import_at_start(): other cluster members accept pushes meanwhile, and their tags must be kept.
   bool shared = false;
   // Optional, and polled a few times per second. Returning true stops the import and keeps what has been imported.
   std::function<bool()> stop = nullptr;
+  bool copy_across_file_systems = false;   // Copy the blobs that the file system cannot link.
+  std::vector<std::string> excluded = {};  // Directories below `source` that have an import of their own.
+  // Optional. Returns false for a repository that storage.subPaths assigns to another directory. It is reported.
+  std::function<bool(const oci::RepositoryName&)> serves = nullptr;
 };
 
 // Runs the import on `executor` and blocks the caller, which must not be one of its threads. Fails only if the import

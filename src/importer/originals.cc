@@ -26,7 +26,7 @@ bool matches_digest(const fs::path& path, const oci::Digest& digest) {
 
 class Remover {
  public:
-  explicit Remover(const std::string& root) : root_(root), own_(root) {}
+  Remover(const std::string& root, const std::string& data_directory) : root_(root), own_(data_directory) {}
   void remove(const fs::path& layout);
   OriginalsRemoved& out() { return out_; }
 
@@ -94,14 +94,14 @@ void Remover::remove(const fs::path& layout) {
 
 }  // namespace
 
-Result<OriginalsRemoved> remove_originals(io::Disk& disk, const std::string& root) {
+Result<OriginalsRemoved> remove_originals(io::Disk& disk, const std::string& root, const std::string& data_directory) {
   const std::string path = root + "/" + std::string(import_marker);
   std::ifstream marker(path);
   if (!marker.is_open()) {
     return make_error(ErrorCode::not_found, Subject::file, path + ": no such file, so nothing was imported here");
   }
-  HANSA_TRY(const auto lock, disk.lock(root));
-  Remover remover(root);
+  HANSA_TRY(const auto lock, disk.lock(data_directory));
+  Remover remover(root, data_directory);
   std::string line;
   std::getline(marker, line);  // Skip the heading.
   bool names_any = false;

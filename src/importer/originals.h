@@ -17,9 +17,9 @@ struct OriginalsRemoved {
   std::vector<std::string> kept;  // Paths that were kept, each with the reason.
 };
 
-// Removes the layouts that the import marker lists as completely imported. A blob is removed only if the registry has
-// the same file or a copy that passes verification. Fails with ErrorCode::conflict if a server runs on `root`. Blocks
-// the calling thread.
-Result<OriginalsRemoved> remove_originals(io::Disk& disk, const std::string& root);
+// Removes the layouts that the import marker in `root` lists as completely imported. A blob is removed only if the
+// registry in `data_directory` has the same file or a copy that passes verification. Fails with ErrorCode::conflict if
+// a server runs there. Blocks the calling thread.
+Result<OriginalsRemoved> remove_originals(io::Disk& disk, const std::string& root, const std::string& data_directory);
 
 }  // namespace hansa::importer

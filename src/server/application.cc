@@ -24,6 +24,7 @@
 #include "server/close_scope.h"
 #include "server/cluster_bootstrap.h"
 #include "server/data_directory.h"
+#include "server/in_place_imports.h"
 #include "server/node_numbers.h"
 #include "server/node_options.h"
 #include "server/search_metrics.h"
@@ -277,12 +278,14 @@ Result<void> Application::import_layouts() {
   // A cluster member does not interrupt the import. Clients could change the imported images through other members, and
   // the next start would import them again.
   const auto stop = [this] { return should_abort_start() && !cluster_; };
-  const importer::ImportOptions options{.source = config_.storage.root,
-                                        .repository = {},
-                                        .in_use = node_->status().repositories > 0,
-                                        .shared = cluster_ != nullptr,
-                                        .stop = stop};
-  return importer::import_at_start(node_->registry(), loops_->executor(0), options, log_);
+  const bool in_use = node_->status().repositories > 0;
+  for (importer::ImportOptions options : in_place_imports(config_.storage)) {
+    options.in_use = in_use;
+    options.shared = cluster_ != nullptr;
+    options.stop = stop;
+    HANSA_CHECK(importer::import_at_start(node_->registry(), loops_->executor(0), options, log_));
+  }
+  return {};
 }
 
 void Application::serve_api() {
@@ -306,8 +309,7 @@ void Application::serve_api() {
                                      .rate_limits = config_.http.rate_limits},
                          .cluster = [this] { return node_->cluster_status(); },
                          .audit = audit_.get()};
-  hydrate_blobs_ = config_.storage.hydrate_blobs;
-  services.hydrate_blobs = [this] { return hydrate_blobs_.load(); };
+  services.hydrate_blobs = std::bind_front(&Hydration::applies_to, &hydration_);
   std::vector<api::Route> routes = api::distribution::routes();
   std::ranges::move(logins_->routes(), std::back_inserter(routes));
   std::ranges::move(extensions_->routes(), std::back_inserter(routes));

@@ -28,6 +28,7 @@
 #include "node/node.h"
 #include "server/certificate_expiries.h"
 #include "server/extensions.h"
+#include "server/hydration.h"
 #include "server/log.h"
 #include "server/logins.h"
 #include "server/member_bootstrap.h"
@@ -104,9 +105,9 @@ class Application {
   SearchService search_;
   std::unique_ptr<metrics::ServerMetrics> metrics_;
   std::atomic<bool> ready_ = false;
-  io::MonotonicTime extend_from_;            // When to ask the service manager for more startup time next.
-  std::optional<int> inherited_socket_;      // Set by socket activation.
-  std::atomic<bool> hydrate_blobs_ = false;  // A copy of the setting for the event loops, because a reload changes it.
+  io::MonotonicTime extend_from_;        // When to ask the service manager for more startup time next.
+  std::optional<int> inherited_socket_;  // Set by socket activation.
+  Hydration hydration_{config_.storage};
   std::unique_ptr<http::Server> server_;
   std::atomic<http::Server*> listening_ = nullptr;  // For the metrics, which are created before the server.
   std::unique_ptr<io::TaskScope> admin_scope_;

@@ -9,19 +9,24 @@
 namespace hansa::server {
 namespace {
 
+config::Storage without_hydration(config::Storage storage) {
+  storage.hydrate_blobs = false;
+  for (config::SubPath& path : storage.sub_paths) path.hydrate_blobs = false;
+  return storage;
+}
+
 // Returns whether the configurations differ in a setting that a reload cannot change.
 bool needs_restart(const config::Config& a, const config::Config& b) {
   const auto tls = [](const config::Config& c) { return c.http.tls.value_or(http::TlsFiles{}); };
   const bool same_tls =
       tls(a).certificate == tls(b).certificate && tls(a).key == tls(b).key && tls(a).client_ca == tls(b).client_ca;
-  config::Storage storage = b.storage;
-  storage.hydrate_blobs = a.storage.hydrate_blobs;
+  const bool same_storage = without_hydration(a.storage) == without_hydration(b.storage);
   // A member needs the list of nodes only before it joins, so adding a node requires no restart of the others.
   config::Cluster cluster = b.cluster;
   if (cluster.discovery && a.cluster.discovery) cluster.discovery->nodes = a.cluster.discovery->nodes;
   config::Auth auth = a.http.auth;
   auth.adopt_reloadable(b.http.auth);
-  return a.storage != storage || auth != b.http.auth || a.http.rate_limits != b.http.rate_limits ||
+  return !same_storage || auth != b.http.auth || a.http.rate_limits != b.http.rate_limits ||
          a.http.address != b.http.address || a.http.port != b.http.port || a.http.allow_origin != b.http.allow_origin ||
          a.http.external_url != b.http.external_url || a.http.transfer_timeout != b.http.transfer_timeout ||
          a.http.limits != b.http.limits || !same_tls || a.log_output != b.log_output ||
@@ -98,7 +103,7 @@ void Application::reload() {
         config_.http.realm = fresh->http.realm;
         config_.http.auth.adopt_reloadable(fresh->http.auth);
       }
-      hydrate_blobs_ = config_.storage.hydrate_blobs = fresh->storage.hydrate_blobs;
+      hydration_.update(fresh->storage);
       config_.referenced_files = fresh->referenced_files;
       config_.log_level = fresh->log_level;
       log_.set_level(config_.log_level);

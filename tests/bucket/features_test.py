@@ -38,6 +38,15 @@ class Redirects(bt.TestCase):
         for digest in (large, manifest):
             node.expect(200, 'GET', f'/v2/app/blobs/{digest}', None, {'X-ZOT-API-CLIENT': 'zot-ui'})
 
+    def test_redirects_go_to_the_redirect_endpoint_with_a_valid_signature(self):
+        front = self.proxy().url.replace('127.0.0.1', 'localhost')
+        config = self.store.config(redirectBlobURL=True)
+        config['storage']['storageDriver']['redirectendpoint'] = front
+        node, blob = bt.client(self.server(config=config)), os.urandom(2 * bt.MIB)
+        location = node.expect(307, 'GET', f'/v2/app/blobs/{node.push_blob("app", blob)}').headers['Location']
+        self.assertTrue(location.startswith(front + '/'), location)
+        self.assertEqual(ct.Node(front).expect(200, 'GET', location.removeprefix(front)).body, blob)
+
 
 @pytest.mark.slow
 class SubPaths(bt.TestCase):

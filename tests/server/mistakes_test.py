@@ -93,9 +93,9 @@ class Mistakes(ht.TestCase):
         server.start()
         self.assertEqual(server.request('GET', '/v2/team/app/manifests/v1').status, 200)
 
-    def test_unimplemented_feature_is_reported(self):
-        path = self.config(self.base(storage={'subPaths': {'/a': {'rootDirectory': 'a'}}}))
-        self.assert_rejected(path, 'subPaths', 'not implemented yet')
+    def test_local_and_remote_stores_cannot_be_mixed(self):
+        path = self.config(self.base(storage={'subPaths': {'/a': {'storageDriver': {'name': 'gcs', 'bucket': 'a'}}}}))
+        self.assert_rejected(path, 'subPaths', 'cannot mix')
 
     def test_missing_root_directory_is_an_error(self):
         self.assert_rejected(self.config({'http': {'port': '5000'}, 'storage': {}}), 'rootDirectory')

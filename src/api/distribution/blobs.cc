@@ -163,7 +163,7 @@ bool should_hydrate(const Call& call, const Error& error) {
       headers.get("User-Agent").value_or("").starts_with("Mozilla/"))
     return false;
   const auto& enabled = call.services.hydrate_blobs;
-  return error.code == ErrorCode::not_found && enabled && enabled() &&
+  return error.code == ErrorCode::not_found && enabled && enabled(call.repository) &&
          call.access.may(auth::Action::create, call.repository);
 }
 

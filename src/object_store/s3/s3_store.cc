@@ -143,7 +143,14 @@ class S3Store final : public ObjectStore {
   }
 
   io::Task<Result<std::string>> presign_get(std::string key, io::Duration lifetime) override {
-    return session_.presign(object_request("GET", key), lifetime);
+    aws::Request request = object_request("GET", key);
+    if (!driver().redirect_endpoint.empty()) {
+      // The host is part of the signature, so it is replaced first. With path-style addresses the bucket stays.
+      HANSA_CO_TRY(const cloud::Endpoint other, cloud::parse_endpoint(driver().redirect_endpoint));
+      request.endpoint.scheme = other.scheme;
+      request.endpoint.authority = other.authority;
+    }
+    co_return co_await session_.presign(std::move(request), lifetime);
   }
 
   io::Task<Result<bool>> is_public(std::string key) override {

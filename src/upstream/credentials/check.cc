@@ -10,7 +10,9 @@ namespace hansa::upstream::credentials {
 
 std::optional<std::string> ecr_region(const std::string& host) {
   const std::size_t account_end = host.find('.');
-  if (account_end == std::string::npos || !http::parse_decimal(host.substr(0, account_end))) return std::nullopt;
+  if (account_end == std::string::npos) return std::nullopt;
+  const std::string account = host.substr(0, account_end);
+  if (!http::parse_decimal(account) && account != "accountid") return std::nullopt;  // zot's example has this name.
   const std::string rest = host.substr(account_end);
   for (const std::string_view service : {".dkr.ecr.", ".dkr.ecr-fips.", ".dkr-ecr.", ".dkr-ecr-fips."}) {
     if (!rest.starts_with(service)) continue;
