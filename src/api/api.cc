@@ -13,6 +13,7 @@
 #include "api/operations.h"
 #include "api/spec_error.h"
 #include "http/server/rate_limiter.h"
+#include "registry/refusals.h"
 
 namespace hansa::api {
 namespace {
@@ -226,8 +227,10 @@ class Api {
   http::Response failed(const Call& call, const RouteTable::Match& match, Error error, const RequestInfo& info) const {
     const http::Request& request = call.request;
     auth::Refusal refusal = auth::Refusal::credentials;
-    // Logging in would not help with an invalid ticket or a cross-origin write.
-    if (error.code == ErrorCode::denied && call.ticket.empty() && !info.cross_origin) {
+    // Logging in would not help with an invalid ticket or a cross-origin write, and would hide a policy's reason.
+    const bool lacks_permission =
+        error.code == ErrorCode::denied && !info.cross_origin && !registry::is_policy_refusal(error);
+    if (lacks_permission && call.ticket.empty()) {
       if (call.caller.needs_wider_token) {
         refusal = auth::Refusal::scope;
         error = make_error(ErrorCode::unauthenticated, Subject::request, "the token does not cover this operation");
@@ -241,7 +244,7 @@ class Api {
       error.message = "this operation is not permitted; contact the registry's administrator";
     }
     ErrorDetail detail = error_detail(error, request, match);
-    if (error.code == ErrorCode::denied && !info.cross_origin) {
+    if (error.code == ErrorCode::denied && !info.cross_origin && !registry::is_policy_refusal(error)) {
       if (std::string reason = denial_reason(call, match.route->need); !reason.empty())
         detail["reason"] = std::move(reason);
     }

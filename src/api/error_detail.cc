@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "oci/digest.h"
+#include "registry/refusals.h"
 
 namespace hansa::api {
 namespace {
@@ -36,8 +37,9 @@ std::string_view first_digest_in(std::string_view message) {
 
 ErrorDetail error_detail(const Error& error, const http::Request& request, const RouteTable::Match& match) {
   const SpecError spec = spec_error_of(error);
-  ErrorDetail detail;
-  if (spec.status == 401 || spec.status == 403 || spec.status >= 500) return detail;
+  ErrorDetail detail = registry::refusal_details(error);
+  if (registry::is_quota_refusal(error) || spec.status == 401 || spec.status == 403 || spec.status >= 500)
+    return detail;
   const auto add = [&detail](const std::string& key, std::string_view value) {
     if (!key.empty() && !value.empty()) detail.emplace(key, value.substr(0, max_detail_value));
   };

@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "registry/refusals.h"
+
 namespace hansa::api {
 namespace {
 
@@ -94,6 +96,7 @@ bool about_manifest(Subject subject) {
 }  // namespace
 
 SpecError spec_error_of(const Error& error) {
+  if (registry::is_quota_refusal(error)) return with(denied, 413);
   switch (error.code) {
     case ErrorCode::invalid: return invalid(error.subject);
     case ErrorCode::not_found: return not_found(error.subject);
@@ -141,7 +144,9 @@ std::string description_of(const Error& error, int status) {
 http::Response error_response(const Error& error, ErrorDetail detail) {
   const SpecError spec = spec_error_of(error);
   detail["description"] = description_of(error, spec.status);
-  const nlohmann::json body = {{"errors", {{{"code", spec.code}, {"message", spec.message}, {"detail", detail}}}}};
+  // Most clients print only the message.
+  const std::string_view message = registry::is_policy_refusal(error) ? std::string_view(error.message) : spec.message;
+  const nlohmann::json body = {{"errors", {{{"code", spec.code}, {"message", message}, {"detail", detail}}}}};
   http::Response response;
   response.status = spec.status;
   response.headers.add("Content-Type", "application/json");

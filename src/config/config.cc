@@ -8,6 +8,7 @@
 
 #include "config/check.h"
 #include "config/events.h"
+#include "config/policy.h"
 #include "config/reader.h"
 #include "config/units.h"
 
@@ -247,6 +248,7 @@ Result<Config> parse(const std::string& file, std::string_view text, const Refer
   out.log_output = in.text("log.output");
   out.audit_output = in.text("log.audit");
   read_extensions(in, out, problems);
+  out.policy = read_policy_settings(in, out.extensions, problems);
   out.sync = read_sync(in, problems);
   out.events = read_events(in, problems);
   hide_referenced_values(references, problems);

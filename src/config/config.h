@@ -20,6 +20,7 @@
 #include "http/server/rate_limits.h"
 #include "http/server/server.h"
 #include "io/time.h"
+#include "policy/settings.h"
 #include "trust/settings.h"
 
 namespace hansa::config {
@@ -62,6 +63,7 @@ struct Config {
   Sync sync;
   events::Settings events;
   Extensions extensions;
+  policy::Settings policy;  // Quotas, extensions.lint and extensions.policy.
   LogLevel log_level = LogLevel::info;
   std::string log_output;                                               // Path. Empty means standard output.
   std::string audit_output;                                             // Path. Empty disables the audit log.

@@ -18,5 +18,6 @@ extern const std::array<Key, 110> http_rows;
 extern const std::array<Key, 54> extension_rows;
 extern const std::array<Key, 51> sync_rows;
 extern const std::array<Key, 22> openid_rows;
+extern const std::array<Key, 14> policy_rows;
 
 }  // namespace hansa::config::rows

@@ -91,19 +91,6 @@ class RetentionReader {
   Problems& problems_;
 };
 
-void write(const Value& value, std::string& out) {
-  if (value.scalar()) out += "\"" + value.text + "\"";
-  for (const Value& item : value.items) {
-    write(item, out);
-    out += ",";
-  }
-  for (const Value::Field& field : value.fields) {
-    out += field.name + "{";
-    write(field.value, out);
-    out += "}";
-  }
-}
-
 }  // namespace
 
 RetentionSection read_retention(const Reader& in, io::Duration gc_delay, Problems& problems) {
@@ -111,7 +98,7 @@ RetentionSection read_retention(const Reader& in, io::Duration gc_delay, Problem
   out.delay = gc_delay;
   const Value* tree = in.find("storage.retention");
   if (tree == nullptr) return out;
-  write(*tree, out.canonical);
+  out.canonical = canonical_text(*tree);
   if (in.has("storage.retention.delay")) out.delay = in.duration("storage.retention.delay");
   if (out.delay < io::Duration::zero()) problems.error("storage.retention.delay", "must not be negative");
   out.rules.dry_run = in.flag("storage.retention.dryRun");

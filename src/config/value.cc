@@ -80,4 +80,11 @@ Result<Value> parse_file(const std::string& file, std::string_view text) {
   return value;
 }
 
+std::string canonical_text(const Value& value) {
+  std::string out = value.scalar() ? "\"" + value.text + "\"" : "";
+  for (const Value& item : value.items) out += canonical_text(item) + ",";
+  for (const Value::Field& field : value.fields) out += field.name + "{" + canonical_text(field.value) + "}";
+  return out;
+}
+
 }  // namespace hansa::config

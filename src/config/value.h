@@ -48,4 +48,7 @@ Result<Value> parse_yaml(std::string_view text);
 // '{' is JSON and other text is YAML.
 Result<Value> parse_file(const std::string& file, std::string_view text);
 
+// Returns a text that is equal for equal values, so that members can compare their settings.
+std::string canonical_text(const Value& value);
+
 }  // namespace hansa::config

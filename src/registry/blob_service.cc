@@ -80,6 +80,10 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   std::shared_ptr<const catalog::BlobState> state;
   bool stale = false;
   const auto wanted = [&] { return BlobRead{repository, digest, state->size, pull.offset, pull.length, pull.suffix}; };
+  // A manifest that is requested as a blob is subject to the same hook.
+  const auto pull_hook = [&]() -> PullHook* {
+    return state->manifest && deps_.hooks != nullptr ? deps_.hooks->pull_hook(repository) : nullptr;
+  };
   if (caches_lookups()) {
     HANSA_CO_TRY(const auto barrier, co_await deps_.catalog.barrier());
     state = lookups_.find(barrier, repository, digest);
@@ -93,13 +97,17 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     if (caches_lookups()) lookups_.put({}, view.snapshot.revision(), repository, digest, state);
     // During an outage a redirect is useless, because its target is likely to be affected too. A client with a ticket
     // has already been redirected once.
-    if (traits_.redirects && !stale && pull.may_redirect && pull.ticket.empty()) {
+    if (traits_.redirects && !stale && pull.may_redirect && pull.ticket.empty() && pull_hook() == nullptr) {
       HANSA_CO_TRY(auto target, co_await deps_.plane.redirect(std::move(view.snapshot), wanted(), pull));
       if (target) {
         co_return BlobContent{make_blob_head(digest, *state, false), nullptr,
                               to_client(*std::move(target), repository, digest)};
       }
     }
+  }
+  if (PullHook* hook = pull_hook()) {
+    ManifestRead read{.who = std::move(who), .repository = repository, .digest = digest};
+    HANSA_CO_CHECK(co_await hook->check(std::move(read)));
   }
   auto opened = co_await deps_.plane.open_range(wanted());
   if (!opened && opened.error().code == ErrorCode::not_found) {

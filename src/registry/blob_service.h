@@ -7,6 +7,7 @@
 #include "io/random.h"
 #include "registry/consistent_reader.h"
 #include "registry/deleter.h"
+#include "registry/hooks.h"
 #include "registry/lookup_cache.h"
 #include "registry/plane/blob_plane.h"
 
@@ -21,6 +22,7 @@ class BlobService {
     Deleter& deleter;
     io::Random& random;
     Logger& log;
+    const Hooks* hooks = nullptr;
   };
   // `secret` is the key that signs redirect tickets.
   BlobService(Dependencies deps, std::string secret)

@@ -41,7 +41,6 @@ struct ManifestRead {
   auth::Access who;
   oci::RepositoryName repository;
   oci::Digest digest;
-  bool with_body = true;  // False for HEAD.
 };
 
 // Adds compares and writes to a plan, or refuses the operation with an error. It runs after the planner and on the same
@@ -78,7 +77,8 @@ class PullHook {
   virtual ~PullHook() = default;
   // Called for every pull, so it must be quick. check() runs only if it returns true.
   virtual bool applies_to(const oci::RepositoryName& repository) const = 0;
-  // Called after the reference was resolved. An error refuses the pull.
+  // Called before a manifest's body is sent, also as a blob. HEAD is not checked, because clients that push, sign or
+  // verify need it. An error refuses the pull.
   virtual io::Task<Result<void>> check(ManifestRead read) = 0;
 };
 

@@ -101,10 +101,6 @@ PullHook* ManifestService::pull_hook(const oci::RepositoryName& repository) cons
 io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::RepositoryName repository,
                                                      oci::Reference reference) {
   HANSA_CO_TRY(const auto found, co_await find(who, repository, reference));
-  if (PullHook* hook = pull_hook(repository)) {
-    ManifestRead read{.who = who, .repository = repository, .digest = found.state->digest, .with_body = false};
-    HANSA_CO_CHECK(co_await hook->check(std::move(read)));
-  }
   // A tag protects its manifest, and the manifest gets a new grace period when the tag is removed.
   const bool tagged = std::holds_alternative<oci::Tag>(reference);
   if (found.renewable && !tagged && who.may_push(repository)) {
@@ -188,7 +184,9 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
         [put = std::move(put)](const catalog::Planning& planning) { return plan_put_manifest(planning, put); },
         amendment);
   };
-  HANSA_CO_CHECK(co_await deps_.plane.commit(std::move(stored), std::move(make_planner), planning_weight(*manifest)));
+  // An amendment may read the whole repository, as a quota does.
+  const catalog::Weight weight = amendment ? catalog::Weight::heavy : planning_weight(*manifest);
+  HANSA_CO_CHECK(co_await deps_.plane.commit(std::move(stored), std::move(make_planner), weight));
   deps_.loader.cache(digest, std::move(body));
   ManifestPushed pushed{.digest = digest, .subject = std::nullopt, .tags = std::move(tags)};
   if (manifest->subject) pushed.subject = manifest->subject->digest;

@@ -151,7 +151,7 @@ Result<void> Application::start() {
     import_zot_users(cluster_environment(), config_, node_->accounts(), [this] { return should_abort_start(); });
   }
   extensions_ = std::make_unique<Extensions>(
-      ExtensionPorts{clock_, *random_, *disk_, *loops_, log_, auth::Audit(audit_.get()), *node_});
+      ExtensionPorts{clock_, *random_, *disk_, *loops_, log_, auth::Audit(audit_.get()), *node_, policies_});
   HANSA_CHECK(extensions_->start(config_));
   mirroring_->apply(*node_);
   HANSA_CHECK(open_admin_socket());
@@ -235,6 +235,7 @@ Result<void> Application::start_node() {
                     .log = log_,
                     .traffic = &traffic_};
   node::Options options = node_options(config_);
+  options.is_immutable = std::bind_front(&policy::CurrentSettings::is_immutable, &policies_);  // Follows reloads.
   options.mirror = mirroring_->node_options();
   options.search = config_.extensions.search;
   options.on_search_thread = io::asio::lower_priority;

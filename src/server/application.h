@@ -98,6 +98,7 @@ class Application {
   std::unique_ptr<MemberBootstrap> cluster_;                  // Null on a single node with local storage.
   std::atomic<const http::Handler*> peer_handler_ = nullptr;  // For peer requests on the client port.
   std::atomic<bool> failed_ = false;
+  policy::CurrentSettings policies_{config_.policy};
   std::unique_ptr<Mirroring> mirroring_;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<Logins> logins_;

@@ -50,7 +50,8 @@ bool auth_change_needs_restart(const config::Http& now, const config::Http& fres
 std::map<std::string, std::string> reloadable_rules(const config::Config& config) {
   auto rules = rules_of(config);
   std::map<std::string, std::string> out;
-  for (const char* name : {"http.accessControl", "extensions.sync", "extensions.events"}) out[name] = rules[name];
+  for (const char* name : {"http.accessControl", "extensions.sync", "extensions.events", "policies"})
+    out[name] = rules[name];
   return out;
 }
 
@@ -113,6 +114,7 @@ void Application::reload() {
       } else {
         all_read = false;
       }
+      config_.policy = *policies_.get();
       io::asio::run_and_wait(loops_->executor(0), update_node_rules(node_.get(), reloadable_rules(config_)));
     }
   }

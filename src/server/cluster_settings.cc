@@ -58,6 +58,7 @@ std::map<std::string, std::string> rules_of(const config::Config& config) {
   if (!config.events.sinks.empty()) {
     rules.emplace("extensions.events", fingerprint(config::shared_event_settings(config.events)));
   }
+  if (!config.policy.canonical.empty()) rules.emplace("policies", fingerprint(config.policy.canonical));
   if (const auto& window = config.storage.gc_window) rules.emplace("storage.gcTimeWindow", to_string(*window));
   for (const config::SubPath& path : config.storage.sub_paths) {
     const std::string collection = std::string(path.gc ? "gc " : "no gc ") + config::format_duration(path.gc_delay);

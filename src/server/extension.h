@@ -14,6 +14,7 @@
 #include "io/random.h"
 #include "metrics/server_metrics.h"
 #include "node/node.h"
+#include "policy/current_settings.h"
 
 namespace hansa::server {
 
@@ -26,6 +27,7 @@ struct ExtensionPorts {
   Logger& log;
   auth::Audit audit;
   node::Node& node;
+  policy::CurrentSettings& policies;  // They exist before the node starts, because retention needs them.
 };
 
 // All methods are called on the main thread and may block.

@@ -1,6 +1,7 @@
 #include "server/node_options.h"
 
 #include <cstdlib>
+#include <functional>
 
 #include "node/reserve.h"
 #include "server/data_directory.h"
@@ -29,6 +30,7 @@ node::Options node_options(const config::Config& config) {
   options.untagged_grace = config.storage.retention.delay;
   options.retention = config.storage.retention.rules;
   for (const config::SubPath& path : config.storage.sub_paths) options.sub_paths[path.route] = collection_of(path);
+  options.is_immutable = std::bind_front(&policy::Settings::is_immutable, config.policy);
   options.verify_every = config.storage.verify_every;
   options.scrub_interval = config.scrub_interval.value_or(io::Duration::zero());
   options.reserve = node::default_reserve;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "registry/consistent_reader.h"
+#include "registry/hooks.h"
 #include "registry/permissions.h"
 
 namespace hansa::mirror {
@@ -108,21 +109,36 @@ io::Task<ManifestPulls::Found> ManifestPulls::stored(const Pull& pull, oci::Refe
   co_return registry::ManifestContent{.head = std::move(head), .body = nullptr};
 }
 
-ManifestPulls::Found ManifestPulls::incomplete(const Pull& pull, const oci::Digest& digest, const oci::Tag* tag) {
-  HANSA_TRY(auto view, context_.ports.catalog.snapshot());
-  HANSA_TRY(auto found, catalog::incomplete_manifest(view, pull.route.local, digest));
-  if (!found) return registry::no_manifest(pull.route.local, digest);
+io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const oci::Digest& digest,
+                                                         const oci::Tag* tag) {
+  std::optional<catalog::Stored<catalog::IncompleteManifest>> found;
+  {
+    HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
+    HANSA_CO_TRY(found, catalog::incomplete_manifest(view, pull.route.local, digest));
+  }
+  if (!found) co_return registry::no_manifest(pull.route.local, digest);
+  const registry::Hooks* hooks = context_.ports.hooks;
+  if (pull.with_body && hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr) {
+    const catalog::IncompleteId id{pull.route.local, digest};
+    const auto completed = co_await refresher_.complete(id);
+    if (!completed && completed.error().code == ErrorCode::cancelled) co_return completed.error();
+    Found judged = co_await stored(pull, digest);
+    if (!is_absent(judged)) co_return judged;
+    co_return make_error(ErrorCode::unavailable, Subject::manifest,
+                         "the policy of " + pull.route.local.text() + " needs all blobs of " + digest.text() +
+                             ", which have not arrived from the upstream; try again");
+  }
   catalog::IncompleteManifest& record = found->record;
   if (pull.with_body && context_.ports.pulls != nullptr)
     context_.ports.pulls->count_pull(pull.route.local, digest, tag);
   registry::ManifestHead head{.digest = digest, .media_type = std::move(record.media_type), .size = record.body.size()};
-  return registry::ManifestContent{std::move(head), std::make_shared<const std::string>(std::move(record.body))};
+  co_return registry::ManifestContent{std::move(head), std::make_shared<const std::string>(std::move(record.body))};
 }
 
 io::Task<ManifestPulls::Found> ManifestPulls::local_by_digest(const Pull& pull, const oci::Digest& digest) {
   Found found = co_await stored(pull, digest);
   if (!is_absent(found)) co_return found;
-  Found early = incomplete(pull, digest, nullptr);
+  Found early = co_await incomplete(pull, digest, nullptr);
   if (!is_absent(early)) co_return early;
   {
     // The manifest may have been completed between the two lookups.
@@ -150,7 +166,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::local_by_tag(const Pull& pull, con
     }
     HANSA_CO_TRY(LocalTag now, current_tag(context_, pull.route, tag));
     if (now.state.pending) {
-      found = incomplete(pull, *now.state.digest, &now.name);
+      found = co_await incomplete(pull, *now.state.digest, &now.name);
       if (!is_absent(found)) co_return found;
     } else if (now.name == guess.name && now.state.version == guess.state.version) {
       co_return found;

@@ -33,7 +33,8 @@ class ManifestPulls {
   io::Task<Found> local_by_tag(const Pull& pull, const oci::Tag& tag);
   io::Task<Found> local_by_digest(const Pull& pull, const oci::Digest& digest);
   io::Task<Found> stored(const Pull& pull, oci::Reference reference);
-  Found incomplete(const Pull& pull, const oci::Digest& digest, const oci::Tag* tag);
+  // Waits for the blobs first if a pull hook applies, because the hook judges only stored manifests.
+  io::Task<Found> incomplete(const Pull& pull, const oci::Digest& digest, const oci::Tag* tag);
   void count(const Route& route, const std::string& upstream, std::uint64_t Counters::* counter);
 
   Context& context_;

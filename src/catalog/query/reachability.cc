@@ -1,0 +1,156 @@
+#include "catalog/query/reachability.h"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <unordered_map>
+#include <unordered_set>
+#include <utility>
+
+#include "catalog/internal_repository.h"
+#include "catalog/view/interning.h"
+
+namespace hansa::catalog {
+
+// Collects the sizes of everything that some manifests reach. It works on the view's ids, which is much faster than
+// reading the records.
+class Reachability::SizeWalk {
+ public:
+  using Id = Snapshot::Id;
+
+  SizeWalk(Snapshot& view, const oci::RepositoryName& name, Id repo, const Push* push)
+      : view_(view), name_(name), repo_(repo), push_(push) {}
+
+  Result<std::uint64_t> run(const TagFilter& counts) {
+    HANSA_CHECK(reach_tags(counts));
+    Id pushed = 0;
+    if (push_ != nullptr) {
+      HANSA_TRY(pushed, id_of(push_->digest));
+      if (std::ranges::any_of(push_->tags, [&](const oci::Tag& tag) { return counts(tag.text()); })) reach(pushed);
+    }
+    while (!pending_.empty()) {
+      const Id manifest = pending_.back();
+      pending_.pop_back();
+      HANSA_CHECK(manifest == pushed ? visit_pushed(manifest) : visit_stored(manifest));
+    }
+    // A foreign layer can declare any size.
+    std::uint64_t total = 0;
+    for (const auto& [id, size] : sizes_) total += std::min(size, std::numeric_limits<std::uint64_t>::max() - total);
+    return total;
+  }
+
+ private:
+  // Gives a negative id to a digest that the view does not know.
+  Result<Id> id_of(const oci::Digest& digest) {
+    HANSA_TRY(const Id known, view_.digest_id(digest));
+    if (known != 0) return known;
+    return new_ids_.try_emplace(digest, -1 - static_cast<Id>(new_ids_.size())).first->second;
+  }
+
+  void reach(Id manifest) {
+    if (reached_.insert(manifest).second) pending_.push_back(manifest);
+  }
+
+  // Keeps the largest size, so that a wrong descriptor cannot hide the size that another one declares.
+  void add_size(Id digest, std::uint64_t size) {
+    std::uint64_t& known = sizes_[digest];
+    known = std::max(known, size);
+  }
+
+  void add_reference(Id digest, ReferenceKind kind, std::uint64_t size) {
+    if (kind == ReferenceKind::child) return reach(digest);
+    add_size(digest, size);
+  }
+
+  Result<void> reach_tags(const TagFilter& counts) {
+    HANSA_TRY(auto tags, view_.read_->connection().prepare(
+                             "SELECT t.name, t.digest FROM catalog_tag t CROSS JOIN catalog_holder h "
+                             "ON h.digest=t.digest AND h.repo=t.repo "
+                             "WHERE t.repo=?1 AND h.manifest_create>0 AND t.mod>=h.manifest_create"));
+    tags.bind(1, repo_);
+    while (true) {
+      HANSA_TRY(const bool row, tags.step());
+      if (!row) return {};
+      const std::string_view tag = tags.column_text(0);
+      const bool moved = push_ != nullptr &&
+                         std::ranges::any_of(push_->tags, [tag](const oci::Tag& one) { return one.text() == tag; });
+      if (!moved && counts(tag)) reach(tags.column_int(1));
+    }
+  }
+
+  Result<void> visit_pushed(Id manifest) {
+    add_size(manifest, push_->manifest.size);
+    for (const ReferenceItem& item : references_of(push_->manifest)) {
+      HANSA_TRY(const Id digest, id_of(item.descriptor.digest));
+      add_reference(digest, item.kind, item.descriptor.size);
+    }
+    return {};
+  }
+
+  Result<void> visit_stored(Id manifest) {
+    HANSA_TRY(auto parent, view_.read_->connection().prepare("SELECT id, size, loaded FROM catalog_holder "
+                                                             "WHERE digest=?1 AND repo=?2 AND manifest_create>0"));
+    parent.bind(1, manifest).bind(2, repo_);
+    HANSA_TRY(const bool present, parent.step());
+    if (!present) return {};
+    if (parent.column_int(2) == 0) {
+      return make_error(ErrorCode::unavailable, Subject::repository,
+                        "the size of repository " + name_.text() +
+                            " is unknown while the references of its manifests are loading; try again soon");
+    }
+    add_size(manifest, unsigned_of(parent.column_int(1)));
+    HANSA_TRY(auto references,
+              view_.read_->connection().prepare("SELECT digest, kind, size FROM catalog_ref WHERE holder=?1"));
+    references.bind(1, parent.column_int(0));
+    while (true) {
+      HANSA_TRY(const bool row, references.step());
+      if (!row) return {};
+      add_reference(references.column_int(0), static_cast<ReferenceKind>(references.column_int(1)),
+                    unsigned_of(references.column_int(2)));
+    }
+  }
+
+  Snapshot& view_;
+  const oci::RepositoryName& name_;
+  const Id repo_;
+  const Push* const push_;
+  std::map<oci::Digest, Id> new_ids_;
+  std::unordered_set<Id> reached_;
+  std::vector<Id> pending_;
+  std::unordered_map<Id, std::uint64_t> sizes_;
+};
+
+Result<std::vector<oci::Digest>> Reachability::indexes_of(const oci::RepositoryName& name, const oci::Digest& child,
+                                                          std::size_t limit) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  HANSA_TRY(const Snapshot::Id digest, view_.digest_id(child));
+  HANSA_TRY(auto list, view_.read_->connection().prepare(
+                           "SELECT d.name FROM catalog_ref r CROSS JOIN catalog_holder h ON h.id=r.holder "
+                           "CROSS JOIN catalog_digest d ON d.id=h.digest "
+                           "WHERE r.digest=?1 AND r.repo=?2 AND r.kind=?3 AND h.manifest_create>0 "
+                           "ORDER BY r.holder DESC LIMIT ?4"));
+  list.bind(1, digest).bind(2, repo).bind(3, static_cast<std::int64_t>(ReferenceKind::child)).bind(4, signed_of(limit));
+  std::vector<oci::Digest> indexes;
+  while (true) {
+    HANSA_TRY(const bool row, list.step());
+    if (!row) return indexes;
+    HANSA_TRY(oci::Digest index, digest_from_blob(list.column_blob(0)));
+    indexes.push_back(std::move(index));
+  }
+}
+
+Result<std::uint64_t> Reachability::tagged_bytes(const oci::RepositoryName& name, const TagFilter& counts,
+                                                 const Push* push) {
+  HANSA_TRY(const Snapshot::Id repo, view_.repo_id(name));
+  return SizeWalk(view_, name, repo, push).run(counts);
+}
+
+Result<std::uint64_t> Reachability::repositories_with_manifests() {
+  HANSA_TRY(auto count,
+            view_.read_->connection().prepare("SELECT count(*) FROM catalog_repo WHERE manifests>0 AND name<>?1"));
+  count.bind(1, internal_repository_name);
+  HANSA_CHECK(count.step());
+  return unsigned_of(count.column_int(0));
+}
+
+}  // namespace hansa::catalog

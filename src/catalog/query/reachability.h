@@ -1,0 +1,46 @@
+// Queries that follow the references between the manifests of a repository. They read the transaction of a Snapshot,
+// and have its errors and its thread rule.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "catalog/query/snapshot.h"
+
+namespace hansa::catalog {
+
+class Reachability {
+ public:
+  // A manifest push that has not been committed.
+  struct Push {
+    const oci::Digest& digest;
+    const oci::Manifest& manifest;
+    const std::vector<oci::Tag>& tags;
+  };
+  using TagFilter = std::function<bool(std::string_view)>;
+
+  explicit Reachability(Snapshot& view) : view_(view) {}
+
+  // Returns the newest `limit` indexes of the repository that list `child`.
+  Result<std::vector<oci::Digest>> indexes_of(const oci::RepositoryName& name, const oci::Digest& child,
+                                              std::size_t limit);
+
+  // Returns the total size of the distinct manifests, configs and layers that the tags selected by `counts` reach,
+  // according to their descriptors. With `push`, returns the size after that push. Foreign layers count, and absent
+  // children of an index do not. The time is proportional to the number of references, so call it on a pool thread.
+  // Fails with ErrorCode::unavailable if it reaches a manifest whose references are not loaded (H15).
+  Result<std::uint64_t> tagged_bytes(const oci::RepositoryName& name, const TagFilter& counts,
+                                     const Push* push = nullptr);
+
+  // Returns the number of the clients' repositories that contain a manifest. It reads one row for each repository.
+  Result<std::uint64_t> repositories_with_manifests();
+
+ private:
+  class SizeWalk;
+  Snapshot& view_;
+};
+
+}  // namespace hansa::catalog

@@ -1,0 +1,52 @@
+#include "policy/attachments.h"
+
+#include <algorithm>
+
+#include "maintenance/retention/retention.h"
+
+namespace hansa::policy {
+namespace {
+
+bool is_attachment_type(std::string_view type) {
+  constexpr std::string_view prefixes[] = {
+      "application/vnd.dev.cosign.simplesigning.",
+      "application/vnd.dev.sigstore.bundle",
+      "application/vnd.dsse.envelope.",
+      "application/vnd.in-toto",
+      "application/jose+json",
+      "application/cose",
+      "application/spdx",
+      "text/spdx",
+      "application/vnd.cyclonedx",
+      "application/vnd.syft",
+      "application/sarif+json",
+  };
+  return std::ranges::any_of(prefixes, [type](std::string_view prefix) { return type.starts_with(prefix); });
+}
+
+}  // namespace
+
+bool is_referrers_tag(std::string_view tag) {
+  return !tag.contains('.') && maintenance::subject_in_tag(tag);
+}
+
+bool is_cosign_signature_tag(std::string_view tag) {
+  constexpr std::string_view suffix = ".sig";
+  return tag.ends_with(suffix) && is_referrers_tag(tag.substr(0, tag.size() - suffix.size()));
+}
+
+bool has_only_attachment_layers(const std::vector<catalog::ReferenceItem>& references) {
+  return std::ranges::all_of(references, [](const catalog::ReferenceItem& item) {
+    return item.kind == catalog::ReferenceKind::config || is_attachment_type(item.descriptor.media_type);
+  });
+}
+
+bool has_image_config(const std::vector<catalog::ReferenceItem>& references) {
+  return std::ranges::any_of(references, [](const catalog::ReferenceItem& item) {
+    const std::string_view type = item.descriptor.media_type;
+    return item.kind == catalog::ReferenceKind::config &&
+           (type == oci::media_type::image_config || type == "application/vnd.docker.container.image.v1+json");
+  });
+}
+
+}  // namespace hansa::policy
