@@ -20,13 +20,13 @@
 #include "cli/import_users.h"
 #include "cli/offline_node.h"
 #include "cli/prepare_process.h"
+#include "cli/remove_originals.h"
 #include "cli/sync_command.h"
 #include "cli/trust_command.h"
 #include "config/check.h"
 #include "config/key_table.h"
 #include "importer/archive.h"
 #include "importer/import.h"
-#include "importer/originals.h"
 #include "io/asio/event_loops.h"
 #include "io/asio/posix_disk.h"
 #include "server/application.h"
@@ -320,26 +320,7 @@ int remove_originals_command(const std::string& file) {
   const auto config = config::load(file);
   if (!config) return fail(config.error());
   if (config->storage.bucket) return adoption_command(*config, "remove-originals");
-  const std::string& root = config->storage.root;
-  if (const auto refused = server::check_not_root(root); !refused) return fail(refused.error());
-  auto imports = server::in_place_imports(config->storage);
-  std::erase_if(imports, [](const importer::ImportOptions& one) {
-    std::error_code ignored;
-    return !std::filesystem::exists(std::filesystem::path(one.source) / importer::import_marker, ignored);
-  });
-  if (imports.empty()) imports.push_back({.source = root, .repository = {}});  // Its error says that there is none.
-  int status = 0;
-  for (const importer::ImportOptions& one : imports) {
-    const auto removed = importer::remove_originals(*io::asio::posix_disk(), one.source, root);
-    if (!removed) {
-      status = fail(removed.error());
-      continue;
-    }
-    for (const auto& kept : removed->kept) std::printf("kept: %s\n", kept.c_str());
-    std::printf("removed %zu files and %zu complete OCI layouts; %s/%s lists what was not imported\n", removed->files,
-                removed->layouts, one.source.c_str(), std::string(importer::import_marker).c_str());
-  }
-  return status;
+  return remove_originals(config->storage);
 }
 
 // Returns the options for `source`, which may be one of the configuration's own directories.

@@ -21,7 +21,7 @@ bool is_linted(const registry::ManifestWrite& write) {
   const auto is_signature = [](const oci::Tag& tag) { return is_cosign_signature_tag(tag.text()); };
   const bool only_signature_tags = !write.tags.empty() && std::ranges::all_of(write.tags, is_signature);
   return write.manifest->media_type == oci::media_type::image_manifest && !only_signature_tags &&
-         !std::ranges::contains(signature_types, std::string_view(write.manifest->artifact_type));
+         std::ranges::count(signature_types, std::string_view(write.manifest->artifact_type)) == 0;
 }
 
 Result<bool> changes_nothing(catalog::Snapshot& view, const registry::ManifestWrite& write) {

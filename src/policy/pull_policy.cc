@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <tuple>
 #include <utility>
 
 #include "catalog/query/reachability.h"
@@ -16,10 +17,15 @@ constexpr std::size_t max_signed_candidates = 64;  // A manifest and the indexes
 constexpr std::size_t max_attachment_tags = 16;
 constexpr std::size_t max_named_vulnerabilities = 5;
 
+template <class T>
+bool is_among(const std::vector<T>& list, const T& value) {
+  return std::ranges::find(list, value) != list.end();
+}
+
 bool is_exempt(const Rule& rule, const auth::Identity& caller) {
-  const auto is_listed = [&rule](const std::string& group) { return std::ranges::contains(rule.exempt_groups, group); };
+  const auto is_listed = [&rule](const std::string& group) { return is_among(rule.exempt_groups, group); };
   return !caller.anonymous() &&
-         (std::ranges::contains(rule.exempt_users, caller.user) || std::ranges::any_of(caller.groups, is_listed));
+         (is_among(rule.exempt_users, caller.user) || std::ranges::any_of(caller.groups, is_listed));
 }
 
 // Returns true if the counts show a vulnerability that may exceed the limit, so that the report must be read.
@@ -34,9 +40,11 @@ std::vector<const scan::Finding*> exceeding(const scan::Report& report, scan::Se
   std::vector<const scan::Finding*> found;
   for (const scan::Finding& finding : report.findings) {
     if (finding.severity < lowest || (limit.only_fixable && !finding.fixable())) continue;
-    if (!std::ranges::contains(limit.allowed, finding.id)) found.push_back(&finding);
+    if (!is_among(limit.allowed, finding.id)) found.push_back(&finding);
   }
-  std::ranges::stable_sort(found, std::ranges::greater(), &scan::Finding::severity);
+  std::ranges::sort(found, [](const scan::Finding* a, const scan::Finding* b) {
+    return std::tie(b->severity, a->id) < std::tie(a->severity, b->id);
+  });
   return found;
 }
 
@@ -131,7 +139,7 @@ io::Task<Result<void>> PullPolicy::require_signature(const Pulled& pulled, const
     HANSA_CO_TRY(const auto indexes, catalog::Reachability(view).indexes_of(pulled.repository, candidates[i],
                                                                             max_signed_candidates - candidates.size()));
     for (const oci::Digest& index : indexes) {
-      if (!std::ranges::contains(candidates, index)) candidates.push_back(index);
+      if (!is_among(candidates, index)) candidates.push_back(index);
     }
   }
   if (pending) {

@@ -20,7 +20,7 @@ std::vector<importer::ImportOptions> in_place_imports(const config::Storage& sto
     // The import reports a directory that cannot be examined.
     std::error_code error;
     const bool absent = !std::filesystem::exists(directory, error) && !error;
-    if (!absent && !std::ranges::contains(directories, directory)) directories.push_back(directory);
+    if (!absent && std::ranges::count(directories, directory) == 0) directories.push_back(directory);
   }
   std::vector<importer::ImportOptions> imports;
   for (const std::string& directory : directories) {
