@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "events/records.h"
+#include "events/request_cause.h"
 
 namespace hansa::events {
 namespace {
@@ -19,15 +20,6 @@ struct Update {
   std::shared_ptr<const std::string> body;  // May be null if the repository has the manifest.
   Cause cause;
 };
-
-Cause cause_of(const auth::Access& who) {
-  const auth::RequestOrigin* origin = who.origin();
-  if (origin == nullptr) return {};
-  return {.actor = who.identity().user,
-          .address = origin->address,
-          .method = origin->method,
-          .user_agent = origin->user_agent};
-}
 
 Record make_record(std::string operation, io::WallTime time, Kind kind, const Image& image, Cause cause) {
   if (cause.user_agent.size() > max_recorded_user_agent) cause.user_agent.resize(max_recorded_user_agent);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "events/request_cause.h"
 #include "policy/attachments.h"
 #include "registry/refusals.h"
 
@@ -85,17 +86,11 @@ io::Task<Result<std::vector<std::string>>> Lint::without_labels(const registry::
 }
 
 io::Task<void> Lint::record_failure(const registry::ManifestWrite& write) {
-  if (events_ == nullptr) co_return;
   events::Image image{.repository = write.repository.text(),
                       .reference = write.tags.empty() ? write.digest.text() : write.tags.front().text(),
                       .digest = write.digest.text(),
                       .media_type = write.manifest->media_type};
-  const auth::RequestOrigin origin = write.who.origin() != nullptr ? *write.who.origin() : auth::RequestOrigin();
-  events::Cause cause{.actor = write.who.identity().user,
-                      .address = origin.address,
-                      .method = origin.method,
-                      .user_agent = origin.user_agent};
-  co_await events_->record_lint_failure(std::move(image), *write.body, std::move(cause));
+  co_await events_.record_lint_failure(std::move(image), *write.body, events::cause_of(write.who));
 }
 
 }  // namespace hansa::policy

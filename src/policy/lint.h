@@ -17,8 +17,7 @@ namespace hansa::policy {
 
 class Lint final : public registry::WriteHook {
  public:
-  // `events` may be null.
-  Lint(const CurrentSettings& settings, catalog::Catalog& catalog, registry::BlobPlane& plane, events::Recorder* events)
+  Lint(const CurrentSettings& settings, catalog::Catalog& catalog, registry::BlobPlane& plane, events::Recorder& events)
       : settings_(settings), catalog_(catalog), loader_(plane, /*cache_bytes=*/0), events_(events) {}
 
   io::Task<Result<registry::Amendment>> before_push(registry::ManifestWrite write) override;
@@ -35,7 +34,7 @@ class Lint final : public registry::WriteHook {
   const CurrentSettings& settings_;
   catalog::Catalog& catalog_;
   registry::ManifestLoader loader_;
-  events::Recorder* const events_;
+  events::Recorder& events_;
 };
 
 }  // namespace hansa::policy

@@ -5,14 +5,16 @@
 #include <utility>
 
 #include "server/event_service.h"
+#include "server/policy_extension.h"
 #include "server/trust_extension.h"
 
 namespace hansa::server {
 
 // Extensions start in this order and stop in reverse, so a later one can use an earlier one.
 Extensions::Extensions(ExtensionPorts ports) : ports_(std::move(ports)) {
-  add<EventService>();
+  events::Recorder& recorder = add<EventService>().recorder();
   trust_ = &add<TrustExtension>();
+  add<PolicyExtension>(*trust_, recorder);
 }
 
 Extensions::~Extensions() {

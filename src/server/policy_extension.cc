@@ -7,14 +7,14 @@
 
 namespace hansa::server {
 
-PolicyExtension::PolicyExtension(const ExtensionPorts& ports, TrustExtension& trust, events::Recorder* events)
+PolicyExtension::PolicyExtension(const ExtensionPorts& ports, TrustExtension& trust, events::Recorder& events)
     : settings_(ports.policies),
       node_(ports.node),
       trust_(trust),
       lint_(settings_, node_.catalog(), node_.components().plane, events) {}
 
 Result<void> PolicyExtension::start(const config::Config& config) {
-  scans_ = config.extensions.scan.has_value();
+  scans_ = config.extensions.search;
   pulls_.emplace(policy::PullPolicy::Dependencies{.settings = settings_,
                                                   .catalog = node_.catalog(),
                                                   .plane = node_.components().plane,

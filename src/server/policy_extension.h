@@ -15,8 +15,8 @@ namespace hansa::server {
 
 class PolicyExtension final : public Extension {
  public:
-  // `trust` must start first. `events` may be null.
-  PolicyExtension(const ExtensionPorts& ports, TrustExtension& trust, events::Recorder* events);
+  // `trust` must start first.
+  PolicyExtension(const ExtensionPorts& ports, TrustExtension& trust, events::Recorder& events);
 
   Result<void> start(const config::Config& config) override;
   // Fails if a rule needs a feature that the running server does not have.
