@@ -21,6 +21,7 @@
 #include "cli/offline_node.h"
 #include "cli/prepare_process.h"
 #include "cli/remove_originals.h"
+#include "cli/scan_command.h"
 #include "cli/sync_command.h"
 #include "cli/trust_command.h"
 #include "config/check.h"
@@ -395,13 +396,13 @@ int import_command(const ImportArguments& arguments) {
 
 // Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
 std::optional<std::string> unknown_command(int argc, char** argv) {
-  const std::vector<std::string> known{"serve",       "verify", "schema",  "scrub",   "gc",
-                                       "backup",      "import", "version", "cluster", "mirrors",
-                                       "healthcheck", "ready",  "sync",    "auth",    "trust"};
+  const std::vector<std::string> known{"serve",  "verify",  "schema",  "scrub",   "gc",          "backup",
+                                       "import", "version", "cluster", "mirrors", "healthcheck", "ready",
+                                       "sync",   "auth",    "trust",   "scan"};
   if (argc < 2 || argv[1][0] == '-' || std::ranges::find(known, argv[1]) != known.end()) return std::nullopt;
   const std::string near = config::nearest(argv[1], known);
   const std::string hint = near.empty() ? "the commands are serve, verify, healthcheck, schema, scrub, gc, backup, "
-                                          "import, sync, auth, trust, version, cluster and mirrors"
+                                          "import, sync, auth, scan, trust, version, cluster and mirrors"
                                         : "did you mean \"" + near + "\"?";
   return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
 }
@@ -453,6 +454,7 @@ int run_command_line(int argc, char** argv) {
   GcArguments gc;
   SyncArguments sync;
   AuthArguments auth;
+  ScanArguments scan;
   TrustArguments trust;
   BackupArguments backup;
   HealthcheckArguments healthcheck;
@@ -473,6 +475,7 @@ int run_command_line(int argc, char** argv) {
   add_gc_command(app, gc);
   add_sync_command(app, sync);
   add_auth_command(app, auth);
+  add_scan_command(app, scan);
   add_trust_command(app, trust);
   add_backup_command(app, backup);
   auto* version_command = app.add_subcommand("version", "Print the version")->footer("");
@@ -497,6 +500,7 @@ int run_command_line(int argc, char** argv) {
   if (gc.command->parsed()) return run_gc_command(gc);
   if (sync.command->parsed()) return run_sync_command(sync);
   if (auth.command->parsed()) return run_auth_command(auth);
+  if (scan.command->parsed()) return run_scan_command(scan);
   if (trust.command->parsed()) return run_trust_command(trust);
   if (backup.command->parsed()) return run_backup_command(backup);
   if (import->parsed()) return import_command(arguments);

@@ -10,6 +10,7 @@
 #include "config/events.h"
 #include "config/policy.h"
 #include "config/reader.h"
+#include "config/scan.h"
 #include "config/units.h"
 
 namespace hansa::config {
@@ -168,6 +169,7 @@ void refuse_page_as_prefix(const std::string& external_url, Problems& problems) 
 
 void read_extensions(const Reader& in, Config& out, Problems& problems) {
   out.extensions = read_search_and_ui(in, problems);
+  if (out.extensions.search) out.extensions.scan = read_scan(in, problems);
   out.extensions.trust = read_trust(in, problems);
   if (out.extensions.ui) refuse_page_as_prefix(out.http.external_url, problems);
   if (in.has("extensions.metrics") && in.flag("extensions.metrics.enable")) {

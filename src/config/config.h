@@ -21,6 +21,7 @@
 #include "http/server/server.h"
 #include "io/time.h"
 #include "policy/settings.h"
+#include "scan/settings/settings.h"
 #include "trust/settings.h"
 
 namespace hansa::config {
@@ -51,6 +52,7 @@ struct Extensions {
   bool search = false;  // Also enables /v2/_zot/ext/mgmt.
   bool ui = false;      // Also enables /v2/_zot/ext/userprefs. Implies `search`.
   trust::Settings trust = {};
+  std::optional<scan::Settings> scan = std::nullopt;  // Implies `search`.
   bool operator==(const Extensions&) const = default;
 };
 

@@ -15,7 +15,8 @@ extern const std::array<Key, 48> storage_rows;  // Includes the top-level, log a
 extern const std::array<Key, 87> driver_rows;   // storageDriver and cacheDriver.
 extern const std::array<Key, 40> cluster_rows;
 extern const std::array<Key, 110> http_rows;
-extern const std::array<Key, 54> extension_rows;
+extern const std::array<Key, 41> extension_rows;
+extern const std::array<Key, 19> scan_rows;
 extern const std::array<Key, 51> sync_rows;
 extern const std::array<Key, 22> openid_rows;
 extern const std::array<Key, 14> policy_rows;

@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 54> extension_rows =
+const std::array<Key, 41> extension_rows =
   {{
     {"extensions", object, built, "", "Features beyond the OCI distribution specification"},
     {"extensions.metrics", object, built, "", "Prometheus metrics; not served if this section is absent"},
@@ -16,19 +16,6 @@ const std::array<Key, 54> extension_rows =
     {"extensions.scrub.interval", duration, built, "24h", "Interval between scrubs; at least 2h"},
     {"extensions.search", object, built, "", "The GraphQL API for search; not served if this section is absent"},
     {"extensions.search.enable", boolean, built, "true", "Keep the search index and serve the API"},
-    {"extensions.search.cve", object, not_built, "", "Scan for vulnerabilities"},
-    {"extensions.search.cve.updateInterval", duration, not_built, "", "Update interval of the vulnerability database"},
-    {"extensions.search.cve.trivy", object, not_built, "", "Settings of the Trivy scanner"},
-    {"extensions.search.cve.trivy.dbRepository", text, not_built, "", "Repository of Trivy's database"},
-    {"extensions.search.cve.trivy.javaDBRepository", text, not_built, "", "Repository of Trivy's Java database"},
-    {"extensions.search.cve.trivy.vulnSeveritySources", texts, not_built, "", "Sources of severity ratings"},
-    {"extensions.search.cve.trivy.ignoreFile", text, not_built, "", "File with the findings to ignore"},
-    {"extensions.search.cve.trivy.detectionPriority", text, not_built, "precise", "precise or comprehensive"},
-    {"extensions.search.cve.trivy.scanRemovedPkgs", boolean, not_built, "", "Scan packages that a later layer deletes"},
-    {"extensions.search.cve.trivy.includeDevDeps", boolean, not_built, "", "Scan development dependencies"},
-    {"extensions.search.cve.trivy.sbom", object, not_built, "", "Bills of materials"},
-    {"extensions.search.cve.trivy.sbom.enable", boolean, not_built, "", "Generate bills of materials"},
-    {"extensions.search.cve.trivy.sbom.format", text, not_built, "", "spdx-json or cyclonedx"},
     {"extensions.ui", object, built, "", "The web interface, with stars and bookmarks; needs search"},
     {"extensions.ui.enable", boolean, built, "true", "Serve the web interface"},
     {"extensions.lint", object, built, "", "Require annotations on pushed images"},

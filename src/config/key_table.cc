@@ -93,6 +93,7 @@ std::vector<const Key*> key_table() {
   for (const Key& key : rows::openid_rows) keys.push_back(&key);
   for (const Key& key : rows::extension_rows) keys.push_back(&key);
   for (const Key& key : rows::policy_rows) keys.push_back(&key);
+  for (const Key& key : rows::scan_rows) keys.push_back(&key);
   for (const Key& key : rows::sync_rows) keys.push_back(&key);
   return keys;
 }

@@ -35,10 +35,10 @@ bool read_string(const nlohmann::json& json, const char* name, std::string& out)
 
 }  // namespace
 
-Result<std::string> read_file(io::Disk& disk, const std::string& path) {
+Result<std::string> read_file(io::Disk& disk, const std::string& path, std::size_t limit) {
   HANSA_TRY(auto file, disk.open(path, io::OpenMode::read));
   HANSA_TRY(const auto size, file->size());
-  if (size > max_small_file) return make_error(ErrorCode::too_large, Subject::file, path + " is too large");
+  if (size > limit) return make_error(ErrorCode::too_large, Subject::file, path + " is too large");
   std::string text(size, '\0');
   HANSA_TRY(const auto got, file->read(0, Bytes(reinterpret_cast<std::byte*>(text.data()), text.size())));
   text.resize(got);

@@ -6,6 +6,7 @@
 
 #include "server/event_service.h"
 #include "server/policy_extension.h"
+#include "server/scan_extension.h"
 #include "server/trust_extension.h"
 
 namespace hansa::server {
@@ -13,6 +14,7 @@ namespace hansa::server {
 // Extensions start in this order and stop in reverse, so a later one can use an earlier one.
 Extensions::Extensions(ExtensionPorts ports) : ports_(std::move(ports)) {
   events::Recorder& recorder = add<EventService>().recorder();
+  add<ScanExtension>(recorder);
   trust_ = &add<TrustExtension>();
   add<PolicyExtension>(*trust_, recorder);
 }

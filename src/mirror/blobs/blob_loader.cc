@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "blob/fetch/transfer.h"
+#include "blob/reader_body.h"
 #include "catalog/internal_repository.h"
-#include "mirror/blobs/reader_body.h"
 
 namespace hansa::mirror {
 namespace {
@@ -62,7 +62,8 @@ class CachedOrigin final : public blob::BlobOrigin {
   explicit CachedOrigin(std::shared_ptr<blob::BlobReader> reader) : reader_(std::move(reader)) {}
   io::Task<Result<io::Semaphore::Permit>> admit() override { co_return make_error(ErrorCode::internal, "not a fetch"); }
   io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override {
-    co_return blob::Transfer{.size = reader_->size(), .body = std::make_shared<ReaderBody>(reader_, status.offset)};
+    co_return blob::Transfer{.size = reader_->size(),
+                             .body = std::make_shared<blob::ReaderBody>(reader_, status.offset)};
   }
   io::Task<Result<void>> recover(Error error, blob::FetchStatus) override { co_return error; }
 

@@ -4,7 +4,7 @@
 
 #include "auth/access.h"
 #include "blob/fetch/transfer.h"
-#include "mirror/blobs/reader_body.h"
+#include "blob/reader_body.h"
 
 namespace hansa::mirror {
 namespace {
@@ -140,7 +140,7 @@ io::Task<Result<io::PeerResponse>> MirroredBlobs::work_for_peer(OwnerRequest req
   }
   const std::uint64_t size = opened.reader->size();
   co_return io::PeerResponse{.result = encode_owner_size(size),
-                             .body = std::make_shared<ReaderBody>(std::move(opened.reader), request.offset)};
+                             .body = std::make_shared<blob::ReaderBody>(std::move(opened.reader), request.offset)};
 }
 
 }  // namespace hansa::mirror

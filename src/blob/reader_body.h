@@ -8,12 +8,11 @@
 #include "blob/store.h"
 #include "io/byte_source.h"
 
-namespace hansa::mirror {
+namespace hansa::blob {
 
 class ReaderBody final : public io::ByteSource {
  public:
-  ReaderBody(std::shared_ptr<blob::BlobReader> reader, std::uint64_t offset)
-      : reader_(std::move(reader)), offset_(offset) {}
+  ReaderBody(std::shared_ptr<BlobReader> reader, std::uint64_t offset) : reader_(std::move(reader)), offset_(offset) {}
 
   io::Task<Result<std::size_t>> read(Bytes out) override {
     if (offset_ >= reader_->size()) co_return std::size_t{0};
@@ -23,8 +22,8 @@ class ReaderBody final : public io::ByteSource {
   }
 
  private:
-  const std::shared_ptr<blob::BlobReader> reader_;
+  const std::shared_ptr<BlobReader> reader_;
   std::uint64_t offset_;
 };
 
-}  // namespace hansa::mirror
+}  // namespace hansa::blob
