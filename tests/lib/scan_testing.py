@@ -212,3 +212,73 @@ def wait_state(registry, repository, reference, state, **request):
 
 def wait_scanned(registry, repository, reference, **request):
     return wait_state(registry, repository, reference, 'scanned', **request)
+
+
+def findings(answer):
+    """Returns a result() as a set of (id, severity, package, installed version, fixed version)."""
+    return {(finding['id'], finding['severity'], package['name'], package['installed'], package['fixed'])
+            for finding in answer['findings'] for package in finding['packages']}
+
+
+def findings_by_hand(directory, image_name, advisories=ADVISORIES):
+    """Runs `trivy image` as a user would, and returns the same form as findings()."""
+    for name, files in (('db', database_files(advisories)), ('java-db', java_database_files())):
+        (directory / name).mkdir(parents=True, exist_ok=True)
+        for file, data in files.items():
+            (directory / name / file).write_bytes(data)
+    done = ht.run(TRIVY, 'image', '--quiet', '--scanners', 'vuln', '--skip-db-update', '--skip-java-db-update',
+                  '--offline-scan', '--skip-version-check', '--disable-telemetry', '--cache-dir', directory,
+                  '--image-src', 'remote', '--format', 'json', image_name, env={'HOME': str(directory)})
+    return {(each['VulnerabilityID'], each['Severity'], each['PkgName'], each['InstalledVersion'],
+             each.get('FixedVersion', ''))
+            for target in json.loads(done.stdout).get('Results', []) for each in target.get('Vulnerabilities', [])}
+
+
+class Wrapper:
+    """A program for trivy.path. It records each run, runs the shell commands of behave(), and then becomes trivy."""
+    CLEAN = '''echo '{"SchemaVersion": 2}'; exit'''  # reports no findings, and takes no time
+    HANG = 'exec sleep 600'
+
+    def __init__(self, directory):
+        require()
+        self.directory = pathlib.Path(directory)
+        self.directory.mkdir(parents=True)
+        self.path = self.directory / 'trivy'
+        self.path.write_text(f'#!/bin/sh\nhere={self.directory}\n'
+                             'behaviour=$(cat $here/behaviour)\n'
+                             'echo "$$ $PPID $*" >>$here/runs\n'
+                             f'eval "$behaviour"\nexec {TRIVY} "$@"\n')
+        self.path.chmod(0o755)
+        (self.directory / 'runs').touch()
+        self.behave('')
+
+    def behave(self, commands):
+        """Changes the runs that runs() does not list yet. `$here` is the wrapper's directory."""
+        (self.directory / 'new').write_text(commands + '\n')
+        (self.directory / 'new').replace(self.directory / 'behaviour')
+
+    def runs(self, digest=''):
+        """Returns (process id, id of the server, arguments) of each run so far whose arguments contain `digest`."""
+        lines = (self.directory / 'runs').read_text().split('\n')[:-1]
+        return [(int(pid), int(parent), words) for pid, parent, words in (line.split(' ', 2) for line in lines)
+                if digest in words]
+
+
+def is_running(pid):
+    try:
+        return pathlib.Path(f'/proc/{pid}/stat').read_text().rsplit(')', 1)[1].split()[0] not in 'ZX'
+    except OSError:
+        return False
+
+
+def status(config_file):
+    """Returns the JSON of `hansa scan status`."""
+    return json.loads(ht.run(ht.BINARY, 'scan', 'status', '--json', config_file).stdout)
+
+
+def wait_databases(config_file, digests):
+    """Waits until the registry uses the databases that push_databases() has returned."""
+    def in_use():
+        databases = status(config_file)['databases']
+        return (databases['vulnerabilities']['digest'], databases['java']['digest']) == digests
+    ht.wait_for(in_use, SCAN_SECONDS, 'the registry uses the new databases')

@@ -1,0 +1,94 @@
+"""Three nodes share the work of scanning, on their own disks and on a bucket."""
+import contextlib
+
+import pytest
+
+import hansa_testing as ht
+import mirror_testing as mt
+import scan_testing as st
+
+IMAGES = 30 if ht.FULL else 4
+CONTENTS = ({'debian': {'openssl': '3.0.1-1', 'bash': '5.2-1'}, 'npm': {'lodash': '4.17.0'}},
+            {'debian': {'zlib': '1.2-1', 'tar': '1.34-1'}, 'maven': {'org.example:logger': '2.0.0'}},
+            {'debian': {'openssl': '3.0.9-1'}})
+
+
+class Scans:
+    kind = None
+
+    def setUp(self):
+        super().setUp()
+        self.trivy = st.Wrapper(self.directory / 'wrapper')
+        self.source = self.server('source')
+        self.databases = st.push_databases(self.source)
+        host = f'http://127.0.0.1:{self.source.port}'
+        config = st.config(path=str(self.trivy.path), dbRepository=f'{host}/{st.DB_REPOSITORY}',
+                           javaDBRepository=f'{host}/{st.JAVA_DB_REPOSITORY}')
+        self.nodes = mt.Deployment(self.enterContext(contextlib.ExitStack()), self.directory / 'nodes', self.kind, config)
+        self.cluster = self.nodes.cluster
+        st.wait_databases(self.nodes.config_files[0], self.databases)
+
+    def downloads(self):
+        lines = [line for line in self.source.log().splitlines() if '"method":"GET"' in line]
+        return [sum(f'/blobs/{digest}' in line for line in lines) for digest in self.databases]
+
+    def test_each_image_is_scanned_once_and_each_database_is_fetched_once(self):
+        clients = self.nodes.clients()
+        digests = [st.push_image(clients[number % 3], f'team/app{number}', 'v1', seed=number, **CONTENTS[number % 3])
+                   for number in range(IMAGES)]
+        for number, digest in enumerate(digests):
+            first, *others = [st.wait_scanned(client, f'team/app{number}', 'v1') for client in clients]
+            self.assertEqual(others, [first, first])
+            if number < 2 or ht.FULL:
+                name = f'{self.nodes.urls[0].removeprefix("http://")}/team/app{number}@{digest}'
+                self.assertEqual(st.findings(first), st.findings_by_hand(self.directory / 'by-hand', name))
+            self.assertEqual(len(first['findings']), (4, 3, 0)[number % 3])
+        self.assertEqual([len(self.trivy.runs(digest)) for digest in digests], [1] * IMAGES)
+
+        # A scan that ends at once shows that the restarted nodes are at work.
+        self.trivy.behave(st.Wrapper.CLEAN)
+        for node in self.cluster.nodes:
+            self.cluster.kill(node.number)
+            self.cluster.start(node.number)
+        self.cluster.wait_ready()
+        clients = self.nodes.clients()
+        self.cluster.wait(lambda: st.push_image(clients[0], 'last', 'v1', seed=-1), st.SCAN_SECONDS, 'a push succeeds')
+        for client in clients:
+            st.wait_scanned(client, 'last', 'v1')
+            self.cluster.wait(lambda: client.metrics()['hansa_scan_queued'] == client.metrics()['hansa_scan_running'] == 0,
+                              st.SCAN_SECONDS, 'the node has nothing to scan')
+            self.assertEqual(len(st.result(client, 'team/app0', 'v1')['findings']), 4)
+        self.assertEqual(len(self.trivy.runs()), IMAGES + 1)
+        self.assertEqual(self.downloads(), [1, 1])
+
+    def check_takeover(self):
+        self.trivy.behave(st.Wrapper.HANG)
+        st.push_image(self.nodes.clients()[0], 'app', 'v1', **CONTENTS[0])
+        self.cluster.wait(self.trivy.runs, st.SCAN_SECONDS, 'the scan runs')
+        (scanner, server, _), = self.trivy.runs()
+        self.trivy.behave('')
+        victim, = [node for node in self.cluster.nodes if node.pid == server]
+        self.cluster.kill(victim.number)
+        self.cluster.wait(lambda: not st.is_running(scanner), st.SCAN_SECONDS, 'the scanner has died with its node')
+        for client in (client for client in self.nodes.clients() if client.url != victim.url):
+            self.cluster.wait(lambda: len(st.result(client, 'app', 'v1')['findings'] or ()) == 4, st.SCAN_SECONDS,
+                              'another node has scanned the image', pause=0.5)
+        self.assertEqual(len(self.trivy.runs()), 2)
+
+
+@pytest.mark.slow
+class DisksTest(Scans, ht.TestCase):
+    kind = 'disks'
+
+    def test_the_scan_of_a_killed_node_is_taken_over(self):
+        self.check_takeover()
+
+
+@pytest.mark.slow
+class BucketTest(Scans, ht.TestCase):
+    kind = 'bucket'
+
+    @pytest.mark.nightly
+    def test_the_scan_of_a_killed_node_is_taken_over(self):
+        """The lease of a node on a bucket lasts for 90 s."""
+        self.check_takeover()
