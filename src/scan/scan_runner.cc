@@ -120,9 +120,9 @@ io::Task<Result<void>> ScanRunner::store_result(const Job& job, Analysis analysi
                            .failure = std::nullopt};
   RecordChange change = [&](const catalog::Planning& planning, meta::Commit& commit) -> Result<std::optional<Content>> {
     HANSA_TRY(const auto before, read_result(planning.view, target.digest));
-      const std::string digest = target.digest.text();
-      ports_.events.add_scan(commit, {target.repository.text(), digest, digest, analysis.media_type},
-                              event_summary(analysis.counts));
+    const std::string digest = target.digest.text();
+    ports_.events.add_scan(commit, {target.repository.text(), digest, digest, analysis.media_type},
+                           event_summary(analysis.counts));
     return draft_outcome(planning, job.claim, target.digest, before, after, commit);
   };
   co_return co_await commit_with_content(ports_, std::move(kept), std::move(change));
