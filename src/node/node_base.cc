@@ -177,7 +177,8 @@ void NodeBase::start_search() {
   search::Options options{.path = options_.root + "/search.db",
                           .secret = secret(),
                           .own_threads = options_.own_metadata_thread,
-                          .on_query_thread = options_.on_search_thread};
+                          .on_query_thread = options_.on_search_thread,
+                          .scans = options_.search_scans};
   if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
   search_ = search::make_service({.store = metadata(),
                                   .catalog = *catalog_,

@@ -156,6 +156,9 @@ std::string encode(const Summary& summary) {
 std::string encode(const Extras& extras) {
   return encode_part(extras);
 }
+std::string encode(const std::vector<std::uint64_t>& numbers) {
+  return encode_part(numbers);
+}
 
 Result<void> decode(std::string_view bytes, Outline& outline) {
   return decode_part(bytes, outline);
@@ -165,6 +168,9 @@ Result<void> decode(std::string_view bytes, Summary& summary) {
 }
 Result<void> decode(std::string_view bytes, Extras& extras) {
   return decode_part(bytes, extras);
+}
+Result<void> decode(std::string_view bytes, std::vector<std::uint64_t>& numbers) {
+  return decode_part(bytes, numbers);
 }
 
 }  // namespace hansa::search

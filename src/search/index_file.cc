@@ -3,6 +3,7 @@
 #include <string_view>
 #include <utility>
 
+#include "search/report_rows.h"
 #include "search/rows.h"
 
 namespace hansa::search {
@@ -30,6 +31,7 @@ Result<std::shared_ptr<IndexFile>> IndexFile::open(io::Disk& disk, io::Clock& cl
   HANSA_TRY(file->writer_,
             meta::sqlite::RealConnection::open(file->vfs_, options, meta::sqlite::RealConnection::Role::writer));
   HANSA_CHECK(file->create_or_check(std::to_string(index_format) + " " + owner));
+  HANSA_CHECK(ReportRows(*file->writer_).create_tables());
   return file;
 }
 

@@ -6,27 +6,18 @@
 
 #include "accounts/preferences.h"
 #include "catalog/internal_repository.h"
+#include "scan/results/records.h"
+#include "search/scan_table.h"
 
 namespace hansa::search {
 namespace {
 
 constexpr std::string_view stats_keys = "stats/";  // The prefix of catalog::keys::stats().
 
-// Keeps a damaged view from being taken for a damaged index.
-template <class T>
-Result<T> from_catalog(Result<T> result) {
-  if (!result) return make_error(ErrorCode::unavailable, "failed to read the catalog: " + result.error().message);
-  return result;
-}
-
 // A restored store can reuse revisions, but not the operation id in the value.
 Stamp stamp_of(const meta::KeyValue& record) {
   const std::string revisions = std::to_string(record.create) + " " + std::to_string(record.mod);
   return static_cast<Stamp>(std::hash<std::string>()(record.value + revisions));
-}
-
-Instant instant_of(io::WallTime time) {
-  return time.time_since_epoch().count();
 }
 
 ManifestFields fields_of(catalog::ManifestRecord record) {
@@ -59,6 +50,10 @@ class UpdateBuilder {
     const catalog::KeyParts parts = catalog::split_key(key);
     if (parts.kind == catalog::KeyKind::manifest) return add_manifest(key, 0);
     if (parts.kind == catalog::KeyKind::tag) return add_tag(key, parts);
+    if (const auto scanned = scan::keys::digest_of_result(key)) {
+      HANSA_TRY(const auto repositories, rows_.repositories_with(scanned->text()));
+      update_.repositories.insert(repositories.begin(), repositories.end());
+    }
     for (const std::string_view prefix : {stats_keys, accounts::star_count_prefix}) {
       if (key.starts_with(prefix)) update_.repositories.insert(key.substr(prefix.size()));
     }
@@ -148,7 +143,13 @@ bool has_row(std::string_view key) {
 
 bool affects_index(std::string_view key) {
   return has_row(key) || key.starts_with(stats_keys) || key.starts_with(pull_batch_keys) ||
-         key.starts_with(accounts::star_count_prefix);
+         key.starts_with(accounts::star_count_prefix) || key.starts_with(scan::keys::result_prefix);
+}
+
+Retry next_retry(io::WallTime now, std::int64_t attempts) {
+  constexpr std::int64_t max_doublings = 20;
+  const io::Duration delay = min_retry_delay * (1 << std::min(attempts, max_doublings));
+  return {.due = instant_of(now + std::min(delay, max_retry_delay)), .attempts = attempts + 1};
 }
 
 Result<Update> IndexWriter::prepare(const std::vector<std::string>& keys) {
@@ -216,12 +217,7 @@ Result<void> IndexWriter::write_manifest(RowWriter& rows, const ManifestChange& 
   if (change.action == ManifestChange::Action::remove) return rows.remove_manifest(repository, digest);
   if (change.action == ManifestChange::Action::update_push) return rows.update_push(repository, digest, change.push);
   std::optional<Retry> retry;
-  if (!change.is_complete()) {
-    constexpr std::int64_t max_doublings = 20;
-    const io::Duration delay = min_retry_delay * (1 << std::min(change.attempts, max_doublings));
-    retry = {.due = instant_of(catalog_.wall_time() + std::min(delay, max_retry_delay)),
-             .attempts = change.attempts + 1};
-  }
+  if (!change.is_complete()) retry = next_retry(catalog_.wall_time(), change.attempts);
   if (change.content) return rows.put_manifest(repository, digest, change.push, *change.content, retry);
   return rows.put_manifest(repository, digest, change.push, describe_manifest(change.fields), retry);
 }
@@ -257,10 +253,9 @@ Result<void> IndexWriter::write(std::set<std::string> repositories,
     HANSA_TRY(auto view, from_catalog(catalog_.snapshot()));
     HANSA_TRY(pulls, from_catalog(pulls_.refreshed(view)));
     pulls.add_changed(pulls_, repositories);
-    RowReader rows(file.writer());
     Table::Changes changes;
     for (const std::string& repository : repositories) {
-      HANSA_TRY(changes[repository], entry_of(repository, rows, view, pulls));
+      HANSA_TRY(changes[repository], entry_of(repository, file, view, pulls));
     }
     return changes;
   }));
@@ -268,8 +263,9 @@ Result<void> IndexWriter::write(std::set<std::string> repositories,
   return {};
 }
 
-Result<Table::Entry> IndexWriter::entry_of(const std::string& repository, RowReader& rows, catalog::Snapshot& view,
+Result<Table::Entry> IndexWriter::entry_of(const std::string& repository, IndexFile& file, catalog::Snapshot& view,
                                            const PullLedger& pulls) {
+  RowReader rows(file.writer());
   const auto name = oci::RepositoryName::parse(repository);
   HANSA_TRY(const auto manifests, rows.manifests(repository));
   if (!name || manifests.empty()) return Table::Entry();
@@ -282,6 +278,8 @@ Result<Table::Entry> IndexWriter::entry_of(const std::string& repository, RowRea
   entry->name = std::string(repository);
   entry->id = previous != nullptr ? previous->id : next_repository_id_++;
   entry->stars = stars ? accounts::decode_star_count(stars->value) : 0;
+  ReportRows reports(file.writer());
+  if (with_scans_) HANSA_CHECK(add_scans(*entry, previous, manifests, view, reports));
   return Table::Entry(std::move(entry));
 }
 

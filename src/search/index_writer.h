@@ -32,8 +32,21 @@ inline constexpr io::Duration max_retry_delay = std::chrono::minutes(15);
 
 // Returns true for the keys of tags and manifests, which have rows in the index file.
 bool has_row(std::string_view key);
-// Also returns true for the keys of stars and pull counts, which only the table reflects.
+// Also returns true for the keys of stars, pull counts and scan results, which only the table reflects.
 bool affects_index(std::string_view key);
+
+// Keeps a damaged view from being taken for a damaged index.
+template <class T>
+Result<T> from_catalog(Result<T> result) {
+  if (!result) return make_error(ErrorCode::unavailable, "failed to read the catalog: " + result.error().message);
+  return result;
+}
+
+inline Instant instant_of(io::WallTime time) {
+  return time.time_since_epoch().count();
+}
+// Returns when to try again after `attempts` earlier failures and one at `now`.
+Retry next_retry(io::WallTime now, std::int64_t attempts);
 
 struct ManifestChange {
   enum class Action : std::uint8_t { remove, update_push, read_content };
@@ -61,7 +74,8 @@ struct Update {
 
 class IndexWriter {
  public:
-  IndexWriter(catalog::Catalog& catalog, Index& index) : catalog_(catalog), index_(index) {}
+  IndexWriter(catalog::Catalog& catalog, Index& index, bool with_scans)
+      : catalog_(catalog), index_(index), with_scans_(with_scans) {}
 
   Result<Update> prepare(const std::vector<std::string>& keys);
   // Writes the update and the cursor in one transaction.
@@ -89,11 +103,12 @@ class IndexWriter {
   Result<void> write_manifest(RowWriter& rows, const ManifestChange& change);
   // Runs `change`, and computes the entries of `repositories` in the same transaction.
   Result<void> write(std::set<std::string> repositories, const std::function<Result<void>(IndexFile&)>& change);
-  Result<Table::Entry> entry_of(const std::string& repository, RowReader& rows, catalog::Snapshot& view,
+  Result<Table::Entry> entry_of(const std::string& repository, IndexFile& file, catalog::Snapshot& view,
                                 const PullLedger& pulls);
 
   catalog::Catalog& catalog_;
   Index& index_;
+  const bool with_scans_;
   PullLedger pulls_;  // What the table reflects.
   std::uint32_t next_repository_id_ = 0;
 };

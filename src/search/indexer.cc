@@ -30,14 +30,16 @@ std::string reason_for(Index::Fault fault) {
 
 }  // namespace
 
-Indexer::Indexer(const Ports& ports, Index& index, bool own_thread)
+Indexer::Indexer(const Ports& ports, Index& index, const Options& options)
     : ports_(ports),
       index_(index),
-      thread_(own_thread),
-      writer_(ports.catalog, index),
+      thread_(options.own_threads),
+      writer_(ports.catalog, index, options.scans),
       loader_(ports.plane, thread_, ports.log),
       feed_(ports.store, affects_index),
-      build_began_(ports.clock.monotonic()) {}
+      build_began_(ports.clock.monotonic()) {
+  if (options.scans) reports_.emplace(ports, index, thread_);
+}
 
 // Damage is noted on the thread, because a later call may already have replaced the file.
 template <class Work>
@@ -79,6 +81,8 @@ io::Task<Result<void>> Indexer::step() {
   if (!batch.keys.empty()) {
     HANSA_CO_CHECK(co_await update(batch.keys, must_compare_ ? std::nullopt : std::optional(batch.cursor)));
   }
+  // A query that has waited for the result of a scan must also find what its report lists.
+  HANSA_CO_TRY(const bool read_reports, co_await read_new_reports());
   feed_.acknowledge(batch);
   if (phase_ != Phase::done) co_return co_await build_step();
   if (must_compare_) {
@@ -87,7 +91,8 @@ io::Task<Result<void>> Indexer::step() {
     must_compare_ = false;
   }
   finish_build();
-  if (batch.keys.size() >= max_step_keys) co_return Result<void>{};
+  if (reports_) HANSA_CO_CHECK(co_await reports_->prune());
+  if (batch.keys.size() >= max_step_keys || read_reports) co_return Result<void>{};
   if (!batch.keys.empty()) HANSA_CO_CHECK(co_await io::sleep_for(batching_delay));
   co_return co_await feed_.wait(check_interval);
 }
@@ -151,6 +156,11 @@ void Indexer::finish_build() {
                   {{"count", index_.table()->repositories()}, {"duration_ms", duration.count()}});
 }
 
+io::Task<Result<bool>> Indexer::read_new_reports() {
+  if (!reports_) co_return false;
+  co_return co_await reports_->read_new(first_read_timeout);
+}
+
 io::Task<Result<void>> Indexer::update(std::vector<std::string> keys, std::optional<jobs::FeedCursor> cursor) {
   auto prepare = [&] { return writer_.prepare(keys); };
   HANSA_CO_TRY(Update changes, co_await on_thread(std::move(prepare)));
@@ -169,8 +179,9 @@ void Indexer::set_failure(std::optional<std::string> message) {
 
 io::Task<void> Indexer::retry_loop() {
   while (true) {
-    const auto more = co_await retry();
-    if (!co_await io::sleep_for(more && *more ? batching_delay : check_interval)) co_return;
+    bool more = (co_await retry()).value_or(false);
+    if (reports_) more = (co_await reports_->retry(retry_read_timeout)).value_or(false) || more;
+    if (!co_await io::sleep_for(more ? batching_delay : check_interval)) co_return;
   }
 }
 

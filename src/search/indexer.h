@@ -18,6 +18,7 @@
 #include "jobs/feed_consumer.h"
 #include "search/content_loader.h"
 #include "search/index_writer.h"
+#include "search/report_indexer.h"
 #include "search/service.h"
 
 namespace hansa::search {
@@ -32,7 +33,7 @@ inline constexpr io::Duration retry_read_timeout = std::chrono::seconds(60);
 
 class Indexer {
  public:
-  Indexer(const Ports& ports, Index& index, bool own_thread);
+  Indexer(const Ports& ports, Index& index, const Options& options);
 
   void run(io::TaskScope& scope);
   // Stores the cursor and closes the index. Call it after the scope was closed.
@@ -55,6 +56,7 @@ class Indexer {
   void begin_build(std::string reason, bool compare);
   io::Task<Result<void>> build_step();
   void finish_build();
+  io::Task<Result<bool>> read_new_reports();
   io::Task<Result<void>> update(std::vector<std::string> keys, std::optional<jobs::FeedCursor> cursor);
   void set_failure(std::optional<std::string> message);
   io::Task<void> retry_loop();
@@ -65,6 +67,7 @@ class Indexer {
   meta::FeedThread thread_;
   IndexWriter writer_;
   ContentLoader loader_;
+  std::optional<ReportIndexer> reports_;  // Only if scanning is on.
   jobs::FeedConsumer feed_;
   std::atomic<std::uint64_t> incomplete_ = 0;
 

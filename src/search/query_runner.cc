@@ -9,6 +9,20 @@
 namespace hansa::search {
 namespace {
 
+std::string_view without_outer_slashes(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of('/'), text.size()));
+  return text.substr(0, text.find_last_not_of('/') + 1);
+}
+
+Result<ManifestRow> resolve_existing(ImageReader& reader, const std::string& reference) {
+  HANSA_CHECK(check_texts({reference}));
+  HANSA_TRY(auto row, reader.resolve(reference));
+  if (!row) return make_error(ErrorCode::not_found, Subject::manifest, "the repository has no such tag or digest");
+  return *std::move(row);
+}
+
+}  // namespace
+
 Result<void> check_texts(std::initializer_list<std::string_view> texts) {
   if (std::ranges::all_of(texts, [](std::string_view text) { return text.size() <= max_text_bytes; })) return {};
   return make_error(ErrorCode::invalid, Subject::request,
@@ -26,19 +40,11 @@ Result<void> check_filter(const Filter& filter) {
   return {};
 }
 
-std::string_view without_outer_slashes(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of('/'), text.size()));
-  return text.substr(0, text.find_last_not_of('/') + 1);
+Result<void> QueryRunner::check_sort(Sort sort) const {
+  if (sort != Sort::severity || scans_ != nullptr) return {};
+  return make_error(ErrorCode::invalid, Subject::request,
+                    "sorting by 'SEVERITY' is not supported while cve search is disabled");
 }
-
-Result<ManifestRow> resolve_existing(ImageReader& reader, const std::string& reference) {
-  HANSA_CHECK(check_texts({reference}));
-  HANSA_TRY(auto row, reader.resolve(reference));
-  if (!row) return make_error(ErrorCode::not_found, Subject::manifest, "the repository has no such tag or digest");
-  return *std::move(row);
-}
-
-}  // namespace
 
 // The errors do not repeat the name, which need not be valid UTF-8.
 Result<const RepositoryEntry*> QueryRunner::find_readable(const std::string& name) const {
@@ -53,6 +59,7 @@ Result<const RepositoryEntry*> QueryRunner::find_readable(const std::string& nam
 
 Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, const Detail& detail) {
   HANSA_TRY(Repository repository, ImageReader(rows_, entry, detail, budget_).repository());
+  if (repository.newest) HANSA_CHECK(add_scans(*repository.newest, detail));
   repository.starred = std::ranges::binary_search(caller_.marks.stars, entry.name);
   repository.bookmarked = std::ranges::binary_search(caller_.marks.bookmarks, entry.name);
   return repository;
@@ -61,6 +68,7 @@ Result<Repository> QueryRunner::read_repository(const RepositoryEntry& entry, co
 Result<Page<Repository>> QueryRunner::repositories(const RepositoryQuery& query) {
   HANSA_CHECK(check_texts({query.text}));
   HANSA_CHECK(check_filter(query.filter));
+  HANSA_CHECK(check_sort(query.page.sort));
   RepositoryQuery cleaned = query;
   cleaned.text = without_outer_slashes(query.text);
   ReadSet read_set = readable();
@@ -86,12 +94,14 @@ Result<Page<Image>> QueryRunner::read_images(const ImageQuery& query, const Mani
   if (query.page.sort == Sort::stars) {
     return make_error(ErrorCode::invalid, Subject::request, "images cannot be sorted by stars");
   }
+  HANSA_CHECK(check_sort(query.page.sort));
   ReadSet read_set = readable();
   HANSA_TRY(const auto matches, select_images(table_, read_set, query, manifests));
   Page<Image> page{.items = {}, .total = matches.total};
   page.items.reserve(matches.items.size());
   for (const Match& match : matches.items) {
     HANSA_TRY(Image image, ImageReader(rows_, *match.repository, query.detail, budget_).image(*match.tag, manifests));
+    HANSA_CHECK(add_scans(image, query.detail));
     page.items.push_back(std::move(image));
   }
   return page;
@@ -120,7 +130,9 @@ Result<Image> QueryRunner::image(const std::string& repository, const std::strin
   HANSA_TRY(const RepositoryEntry* entry, find_readable(repository));
   ImageReader reader(rows_, *entry, detail, budget_);
   HANSA_TRY(const ManifestRow root, resolve_existing(reader, reference));
-  return reader.image(root, entry->find_tag(reference));
+  HANSA_TRY(Image image, reader.image(root, entry->find_tag(reference)));
+  HANSA_CHECK(add_scans(image, detail));
+  return image;
 }
 
 Result<Page<Image>> QueryRunner::related(const RelatedQuery& query) {

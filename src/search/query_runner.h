@@ -4,12 +4,16 @@
 // Thread safety: not thread-safe. The methods block. The arguments of the constructor must outlive the object.
 #pragma once
 
+#include <initializer_list>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "catalog/catalog.h"
 #include "search/image_reader.h"
 #include "search/index.h"
 #include "search/read_set.h"
+#include "search/report_rows.h"
 #include "search/search.h"
 
 namespace hansa::search {
@@ -19,11 +23,19 @@ struct Caller {
   accounts::Marks marks;
 };
 
+// These fail with ErrorCode::invalid if an argument of a query exceeds a limit of search.h.
+Result<void> check_texts(std::initializer_list<std::string_view> texts);
+Result<void> check_filter(const Filter& filter);
+
 class QueryRunner {
  public:
-  QueryRunner(const IndexView& index, const Caller& caller, ReadSetCache& read_sets, Budget& budget)
+  // `scans` is the catalog from which the state of scans is read, or null if scanning is off.
+  QueryRunner(const IndexView& index, catalog::Catalog* scans, const Caller& caller, ReadSetCache& read_sets,
+              Budget& budget)
       : table_(*index.table),
         rows_(index.read->connection()),
+        reports_(index.read->connection()),
+        scans_(scans),
         caller_(caller),
         read_sets_(read_sets),
         budget_(budget) {}
@@ -35,6 +47,9 @@ class QueryRunner {
   Result<Image> image(const std::string& repository, const std::string& reference, const Detail& detail);
   Result<Page<Image>> related(const RelatedQuery& query);
   Result<std::vector<Referrer>> referrers(const std::string& repository, const std::string& digest);
+  // These two require that scanning is on. The first returns what Session::vulnerabilities() must read.
+  Result<std::vector<scan::Content>> reports(const ManifestName& name);
+  Result<AffectedImages> affected(const AffectedQuery& query);
 
  private:
   ReadSet readable() { return {caller_.access, read_sets_, budget_}; }
@@ -42,9 +57,13 @@ class QueryRunner {
   Result<Repository> read_repository(const RepositoryEntry& entry, const Detail& detail);
   Result<Page<Image>> read_images(const ImageQuery& query, const ManifestSet* manifests);
   RowReader::Found collect_into(ManifestSet& manifests);
+  Result<void> check_sort(Sort sort) const;
+  Result<void> add_scans(Image& image, const Detail& detail);
 
   const Table& table_;
   RowReader rows_;
+  ReportRows reports_;
+  catalog::Catalog* const scans_;
   const Caller& caller_;
   ReadSetCache& read_sets_;
   Budget& budget_;

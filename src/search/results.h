@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "io/time.h"
+#include "search/scan_results.h"
 
 namespace hansa::search {
 
@@ -113,6 +114,7 @@ struct Manifest {
   // A JSON object: the `config` member of an image's configuration (Env, Cmd, ...), or the whole configuration of a
   // Helm chart. Empty if there is none.
   std::string configuration;
+  Scan scan;  // Only with Detail::scans.
 };
 
 // A tag, or a manifest that was requested by its digest, with what it points to.
@@ -139,6 +141,7 @@ struct Image {
   std::vector<Platform> absent_platforms;  // One for each child of a sparse index that is not in the repository.
   std::vector<Referrer> referrers;         // Only with Detail::referrers.
   TextMap annotations;                     // Only with Detail::metadata.
+  Scan scan;  // Only with Detail::scans. It covers all platforms, also those that `manifests` leaves out.
 };
 
 struct Repository {
@@ -161,6 +164,11 @@ template <class Item>
 struct Page {
   std::vector<Item> items;
   std::uint64_t total = 0;  // Matches on all pages.
+};
+
+struct AffectedImages {
+  Page<Image> page;
+  std::uint64_t unchecked = 0;  // Tags that are not listed but might be, because a platform lacks the result of a scan.
 };
 
 // Of the repositories that have tags.

@@ -85,19 +85,14 @@ Result<ManifestRow> manifest_row(const Statement& row) {
   return manifest;
 }
 
+Result<std::string> repository_row(const Statement& row) {
+  return std::string(catalog::split_key(row.column_text(0)).repository);
+}
+
 // Binds the parameters 1 to 7.
 void bind_push(Statement& statement, std::string_view key, const Push& push) {
   statement.bind(1, key).bind(2, push.stamp).bind(3, signed_of(push.created)).bind(4, push.time);
   statement.bind(5, push.user).bind(6, push.upstream).bind(7, push.media_type);
-}
-
-template <class Visit>
-Result<void> for_each_row(Statement& statement, Visit visit) {
-  while (true) {
-    HANSA_TRY(const bool row, statement.step());
-    if (!row) return {};
-    HANSA_CHECK(visit(statement));
-  }
 }
 
 template <class Row>
@@ -184,12 +179,16 @@ Result<std::vector<ManifestRow>> RowReader::referrers(std::string_view repositor
   return all_rows(read.bind(1, subject).bind(2, std::int64_t{only_signatures}).bind(3, signed_of(limit)), manifest_row);
 }
 
+Result<std::vector<std::string>> RowReader::repositories_with(std::string_view digest) {
+  HANSA_TRY(auto read, connection_.prepare("SELECT m.key FROM fingerprint f CROSS JOIN manifest m ON m.id=f.manifest "
+                                           "WHERE f.value=?1 AND m.fingerprint=?1"));
+  return all_rows<std::string>(read.bind(1, signed_of(fingerprint_of(digest))), repository_row);
+}
+
 Result<std::optional<std::string>> RowReader::next_repository(std::string_view after) {
   const std::string from = after.empty() ? std::string() : manifest_key(after, after_all_references);
   HANSA_TRY(auto read, connection_.prepare("SELECT key FROM manifest WHERE key>?1 ORDER BY key LIMIT 1"));
-  return first_row<std::string>(read.bind(1, from), [](const Statement& row) -> Result<std::string> {
-    return std::string(catalog::split_key(row.column_text(0)).repository);
-  });
+  return first_row<std::string>(read.bind(1, from), repository_row);
 }
 
 Result<std::vector<KeyStamp>> RowReader::stamps(std::string_view prefix, std::string_view after, std::size_t limit) {

@@ -66,6 +66,16 @@ struct KeyStamp {
   Stamp stamp = 0;
 };
 
+// Calls `visit` with `statement` at each of its rows, until that fails.
+template <class Visit>
+Result<void> for_each_row(meta::sqlite::Statement& statement, Visit visit) {
+  while (true) {
+    HANSA_TRY(const bool row, statement.step());
+    if (!row) return {};
+    HANSA_CHECK(visit(statement));
+  }
+}
+
 class RowReader {
  public:
   explicit RowReader(meta::sqlite::Connection& connection) : connection_(connection) {}
@@ -80,6 +90,7 @@ class RowReader {
   // Lists the manifests whose subject is `digest`, or only the signatures among them, in the order of their creation.
   Result<std::vector<ManifestRow>> referrers(std::string_view repository, std::string_view digest, bool only_signatures,
                                              std::size_t limit);
+  Result<std::vector<std::string>> repositories_with(std::string_view digest);  // Those that have this manifest.
 
   // Returns the repository whose manifests follow those of `after`, or the first one if that is empty.
   Result<std::optional<std::string>> next_repository(std::string_view after);

@@ -33,7 +33,8 @@ namespace hansa::search {
 inline constexpr std::size_t max_text_bytes = 256;    // Of a search text and of each value of a filter.
 inline constexpr std::size_t max_filter_values = 64;  // In each list of a filter.
 inline constexpr std::size_t max_page_items = 10'000;
-inline constexpr std::size_t max_result_bytes = 32UL * 1024 * 1024;  // Of the results of one session, in memory.
+inline constexpr std::size_t max_merged_report_bytes = 64UL * 1024 * 1024;  // Of all platforms of an index, as stored.
+inline constexpr std::size_t max_result_bytes = 32UL * 1024 * 1024;         // Of the results of one session, in memory.
 
 // Ties are broken by repository name and then by tag, so that pages are stable.
 enum class Sort : std::uint8_t {
@@ -44,7 +45,8 @@ enum class Sort : std::uint8_t {
   downloads,  // Most first, like the next two.
   stars,      // Only for repositories. Images fail with ErrorCode::invalid.
   size,
-  pushed,  // The most recently tagged first.
+  pushed,    // The most recently tagged first.
+  severity,  // The most vulnerable first, and a repository by its newest image. Needs Search::has_scans().
 };
 
 struct PageRequest {
@@ -71,6 +73,7 @@ struct Detail {
   bool history = false;
   bool referrers = false;
   bool metadata = false;  // Annotations, labels and the configuration.
+  bool scans = false;
 };
 
 struct RepositoryQuery {
@@ -105,6 +108,29 @@ struct RelatedQuery {
   Detail detail = {};
 };
 
+struct ManifestName {
+  std::string repository;
+  std::string digest;
+};
+
+// The vulnerabilities of an image or an index. A text matches any field of a finding or its packages, in any case.
+struct FindingQuery {
+  ManifestName image = {};
+  std::optional<ManifestName> except = std::nullopt;  // Leaves out the ids that this image has too.
+  std::string text = {};
+  std::string excluded = {};
+  std::optional<scan::Severity> severity = std::nullopt;
+  PageRequest page = {.sort = Sort::severity};  // Or by id, with Sort::name and Sort::name_descending.
+};
+
+// The images that have a vulnerability. Each has only the manifests that match.
+struct AffectedQuery {
+  std::string id = {};  // Case is ignored.
+  // Asks instead for the scanned images of `images.repository` that lack it and are not older than one that has it.
+  bool fixed = false;
+  ImageQuery images = {};  // ImageQuery::digest is ignored.
+};
+
 // The queries of one request.
 //
 // The queries that name one repository fail with ErrorCode::denied if the caller may not read that name, whether or not
@@ -126,6 +152,10 @@ class Session {
   virtual io::Task<Result<Page<Image>>> related(RelatedQuery query) = 0;
   // Lists the referrers of `digest` in the order of their pushes. The list is empty if the repository is unknown.
   virtual io::Task<Result<std::vector<Referrer>>> referrers(std::string repository, std::string digest) = 0;
+
+  // These two require Search::has_scans(). The first fails with ErrorCode::unavailable unless its images are scanned.
+  virtual io::Task<Result<Findings>> vulnerabilities(FindingQuery query) = 0;
+  virtual io::Task<Result<AffectedImages>> affected(AffectedQuery query) = 0;
 };
 
 class Search {
@@ -134,7 +164,8 @@ class Search {
   // Passes a barrier and waits briefly for the index, so that the session finds what was pushed before the call. Fails
   // with ErrorCode::unavailable if other reads would. The session must not outlive this object.
   virtual io::Task<Result<std::unique_ptr<Session>>> open(auth::Access caller) = 0;
-  virtual Status status() const = 0;  // Anyone may see it.
+  virtual Status status() const = 0;   // Anyone may see it.
+  virtual bool has_scans() const = 0;  // Returns false if scanning is off. Every Scan is then `disabled`.
 
   // A result can be large, so a request holds a turn from the start of a query until it has destroyed the result.
   // Fails with ErrorCode::too_many if none becomes free in time. Open the session first, because that may wait.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "search/image_tree.h"
+#include "search/scan_table.h"
 
 namespace hansa::search {
 namespace {
@@ -130,9 +131,7 @@ bool accepts_repository(const Filter& filter, const RepositoryEntry& repository,
 bool accepts_image(const ImageQuery& query, const ManifestSet* manifests, const RepositoryEntry& repository,
                    const TagEntry& tag) {
   if (!tag.name.starts_with(query.tag_prefix) || !accepts_content(query.filter, tag)) return false;
-  if (!query.tag_contains.empty() && std::ranges::search(tag.name, query.tag_contains, same_letter).empty()) {
-    return false;
-  }
+  if (!contains_ignoring_case(tag.name, query.tag_contains)) return false;
   const bool any_manifest = manifests == nullptr || manifests->contains(tag.manifest);
   const bool any_platform = !names_platforms(query.filter);
   if (any_manifest && any_platform) return true;
@@ -153,6 +152,10 @@ std::optional<int> weighted_position(std::string_view part, std::string_view tex
 }
 
 }  // namespace
+
+bool contains_ignoring_case(std::string_view text, std::string_view part) {
+  return part.empty() || !std::ranges::search(text, part, same_letter).empty();
+}
 
 std::optional<int> rank_of(std::string_view text, std::string_view name) {
   constexpr int in_last_segment = 1;
@@ -181,6 +184,7 @@ Result<Page<Match>> select_repositories(const Table& table, ReadSet& readable, c
     std::int64_t key = sort_key(sort, repository);
     if (sort == Sort::relevance) key = *rank;
     if (sort == Sort::stars) key = descending(repository.stars);
+    if (sort == Sort::severity) key = descending(danger_of(repository, repository.tags[repository.newest]));
     page.add(key, {.repository = &repository});
   });
   return std::move(page).finish(readable);
@@ -193,7 +197,9 @@ Result<Page<Match>> select_images(const Table& table, ReadSet& readable, const I
     for (const TagEntry& tag : repository.tags) {
       if (!accepts_image(query, manifests, repository, tag)) continue;
       if (!readable.contains(repository)) return;
-      page.add(sort_key(query.page.sort, tag), {.repository = &repository, .tag = &tag});
+      const Sort sort = query.page.sort;
+      page.add(sort == Sort::severity ? descending(danger_of(repository, tag)) : sort_key(sort, tag),
+               {.repository = &repository, .tag = &tag});
     }
   };
   if (query.repository.empty()) {

@@ -19,7 +19,9 @@ namespace hansa::search {
 // Returns zot's rank of a repository's name for a search text, or nullopt if it does not match. Lower is better.
 std::optional<int> rank_of(std::string_view text, std::string_view name);
 
-// The manifests that match a query by digest or by layers.
+bool contains_ignoring_case(std::string_view text, std::string_view part);  // Returns true if `part` is empty.
+
+// The manifests that match a query by digest, by layers or by a vulnerability.
 class ManifestSet {
  public:
   void insert(ManifestId id) {

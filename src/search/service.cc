@@ -5,8 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "io/wait.h"
 #include "oci/digest.h"
 #include "registry/consistent_reader.h"
+#include "scan/results/report_reader.h"
+#include "search/findings.h"
 #include "search/indexer.h"
 #include "search/query_pool.h"
 #include "search/query_runner.h"
@@ -20,7 +23,17 @@ struct Shared {
   QueryPool pool;
   ReadSetCache read_sets;
   Logger& log;
+  catalog::Catalog* scans;  // Null if scanning is off.
+  scan::ReportReader reports;
 };
+
+using Reports = std::vector<std::shared_ptr<const scan::Report>>;
+
+scan::Report merged(const Reports& reports) {
+  std::vector<const scan::Report*> parts;
+  for (const auto& report : reports) parts.push_back(report.get());
+  return scan::merge_reports(parts);
+}
 
 class IndexSession final : public Session {
  public:
@@ -48,15 +61,58 @@ class IndexSession final : public Session {
   io::Task<Result<std::vector<Referrer>>> referrers(std::string repository, std::string digest) override {
     return run(&QueryRunner::referrers, std::move(repository), std::move(digest));
   }
+  io::Task<Result<AffectedImages>> affected(AffectedQuery query) override {
+    return run(&QueryRunner::affected, std::move(query));
+  }
+
+  io::Task<Result<Findings>> vulnerabilities(FindingQuery query) override {
+    HANSA_CO_CHECK(check_texts({query.text, query.excluded}));
+    HANSA_CO_TRY(Reports reports, co_await read_reports(query.image));
+    Reports known;
+    if (query.except) {
+      HANSA_CO_TRY(known, co_await read_reports(*query.except));
+    }
+    Findings findings;
+    std::function<Result<void>()> select = [&]() -> Result<void> {
+      budget_.begin_query();
+      HANSA_TRY(findings,
+                select_findings(merged(std::exchange(reports, {})), merged(std::exchange(known, {})), query, budget_));
+      return {};
+    };
+    HANSA_CO_CHECK(co_await shared_.pool.run_query(std::move(select)));
+    co_return findings;
+  }
 
  private:
+  io::Task<Result<Reports>> read_reports(ManifestName image) {
+    HANSA_CO_TRY(auto contents, co_await run(&QueryRunner::reports, std::move(image)));
+    std::uint64_t bytes = 0;
+    for (const scan::Content& content : contents) bytes += content.size;
+    if (bytes > max_merged_report_bytes) {
+      co_return make_error(ErrorCode::too_large, "the index has too many findings; ask for one platform by its digest");
+    }
+    auto reports = co_await io::with_deadline(max_query_time, read_all(std::move(contents)));
+    if (reports || reports.error().code == ErrorCode::cancelled) co_return reports;
+    shared_.log.warn("failed to read a scan report", {{"error", reports.error().message}});
+    co_return make_error(ErrorCode::unavailable, "the report of the scan cannot be read; try again soon");
+  }
+
+  io::Task<Result<Reports>> read_all(std::vector<scan::Content> contents) {
+    Reports reports;
+    for (const scan::Content& content : contents) {
+      HANSA_CO_TRY(auto report, co_await shared_.reports.read(content));
+      reports.push_back(std::move(report));
+    }
+    co_return reports;
+  }
+
   template <class T, class... Arguments>
   io::Task<Result<T>> run(Result<T> (QueryRunner::*method)(const Arguments&...), Arguments... arguments) {
     T answer;
     std::function<Result<void>()> query = [&]() -> Result<void> {
       HANSA_TRY(const IndexView index, shared_.index.view());
       budget_.begin_query();
-      QueryRunner runner(index, caller_, shared_.read_sets, budget_);
+      QueryRunner runner(index, shared_.scans, caller_, shared_.read_sets, budget_);
       auto result = (runner.*method)(arguments...);
       if (!result && result.error().code == ErrorCode::corrupt) index.file->note_damage();
       HANSA_TRY(answer, std::move(result));
@@ -100,12 +156,15 @@ class IndexService final : public Service {
         shared_{.index = {ports.disk, ports.clock, options.path, owner_of(options.secret)},
                 .pool = {ports.clock, options.own_threads, options.on_query_thread},
                 .read_sets = {},
-                .log = ports.log},
-        indexer_(ports, shared_.index, options.own_threads) {}
+                .log = ports.log,
+                .scans = options.scans ? &ports.catalog : nullptr,
+                .reports = scan::ReportReader(ports.plane)},
+        indexer_(ports, shared_.index, options) {}
 
   void start(io::TaskScope& scope) override { indexer_.run(scope); }
   io::Task<void> stop() override { return indexer_.close(); }
   Status status() const override { return indexer_.status(); }
+  bool has_scans() const override { return shared_.scans != nullptr; }
   io::Task<Result<io::Semaphore::Permit>> take_turn() override { return shared_.pool.take_turn(); }
   io::Task<Result<void>> compute(std::function<void()> work) override { return shared_.pool.run(std::move(work)); }
 

@@ -36,6 +36,7 @@ struct Options {
   std::optional<io::Duration> max_staleness = std::nullopt;  // As for registry::ConsistentReader.
   bool own_threads = true;                                   // False in the simulator.
   std::function<void()> on_query_thread = nullptr;           // Called once on each own thread that answers queries.
+  bool scans = false;                                        // Reports the results of vulnerability scans.
 };
 
 // The figures for the metrics. The counts of queries are cumulative.

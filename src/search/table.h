@@ -28,6 +28,16 @@ struct LeafEntry {
   std::uint32_t platform = no_platform;  // An index into RepositoryEntry::platforms.
 };
 
+// The scan of an image manifest (scan_table.h).
+struct ScanEntry {
+  Stamp stamp = 0;         // Of the result record.
+  Fingerprint report = 0;  // 0 without a result.
+  std::int64_t danger = 0;
+  Instant built = unknown_time;
+
+  bool has_result() const { return report != 0; }
+};
+
 struct TagEntry {
   std::string name;
   ManifestId manifest = 0;
@@ -66,6 +76,7 @@ struct RepositoryEntry {
   std::uint64_t downloads = 0;
   std::uint64_t stars = 0;
   std::vector<LeafEntry> leaves;
+  std::vector<ScanEntry> scans;  // One for each of `leaves`. Empty if scanning is off.
   std::vector<std::string> vendors;
   std::vector<PullEntry> pulls;  // In the order of their fingerprints.
 

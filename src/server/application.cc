@@ -238,6 +238,7 @@ Result<void> Application::start_node() {
   options.is_immutable = std::bind_front(&policy::CurrentSettings::is_immutable, &policies_);  // Follows reloads.
   options.mirror = mirroring_->node_options();
   options.search = config_.extensions.search;
+  options.search_scans = config_.extensions.scan.has_value();
   options.on_search_thread = io::asio::lower_priority;
   options.open_blobs = limits_.open_blobs;
   options.max_uploads = limits_.limits.uploads;

@@ -10,11 +10,13 @@ import tempfile
 import pytest
 
 import hansa_testing as ht
+import scan_testing
 import search_catalog
 import signers
 import tokens
 import trust_testing as tt
 import ui_catalog
+import vulnerability_catalog
 from openid_provider import Provider
 
 UI = ht.ROOT / 'ui'
@@ -124,6 +126,11 @@ class OtherDeployments(ht.TestCase):
         url = f'http://127.0.0.1:{port}/registry'
         self.server(port=port, config=with_ui({'http': {'externalUrl': url}}))
         run_playwright('prefix', url + '/')
+
+    def test_vulnerabilities_are_shown_filtered_exported_and_traced_to_images(self):
+        server = self.server(config=with_ui(scan_testing.config()))
+        vulnerability_catalog.push(server)
+        run_playwright('vulnerabilities', f'http://127.0.0.1:{server.port}/')
 
     def test_login_at_an_identity_provider_and_with_a_token(self):
         port = ht.free_port()

@@ -1,6 +1,7 @@
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
 import { Footer } from './components/Footer';
 import { Header } from './components/Header';
+import { LateIndexNotice } from './components/LateIndexNotice';
 import { Redirect } from './components/Link';
 import { Async, EmptyState } from './components/states';
 import { Toasts } from './components/Toasts';
@@ -40,6 +41,7 @@ export function App() {
       </a>
       <Header />
       <main id="main" class="page" tabIndex={-1} ref={main}>
+        <LateIndexNotice path={path} />
         <Async query={viewer}>
           {({ caller }) =>
             caller || isOpenToAll(path) ? <CurrentPage key={path} path={path} /> : <Redirect to={paths.login(target)} />

@@ -7,6 +7,7 @@ import './styles/layout.css';
 import './styles/content.css';
 import './styles/catalog.css';
 import './styles/image.css';
+import './styles/vulnerabilities.css';
 import './styles/cluster.css';
 import './styles/signatures.css';
 

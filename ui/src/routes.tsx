@@ -14,6 +14,7 @@ import { LoginPage } from './pages/LoginPage';
 import { NotFoundPage } from './pages/NotFoundPage';
 import { RepositoryPage } from './pages/repository/RepositoryPage';
 import { TrustPage } from './pages/trust/TrustPage';
+import { AffectedImagesPage } from './pages/vulnerabilities/AffectedImagesPage';
 import { clusterOnly } from './settings';
 
 /** Returns whether a page is shown to a visitor whom the registry does not admit. */
@@ -29,7 +30,7 @@ export function pageAt(path: string) {
     case 'home':
       return <Redirect to="/" />; // The address of zot's start page.
     case 'explore':
-      return <ExplorePage />;
+      return others[0] === 'cve' && others[1] ? <AffectedImagesPage id={others.slice(1).join('/')} /> : <ExplorePage />;
     case 'image':
       if (!reference) return <NotFoundPage />;
       return reference.tag || reference.digest ? (

@@ -17,12 +17,13 @@ using hansa::search::Kind;
 using hansa::search::PageRequest;
 using hansa::search::Sort;
 
-constexpr std::array<std::pair<std::string_view, Sort>, 8> sort_criteria{{{"RELEVANCE", Sort::relevance},
+constexpr std::array<std::pair<std::string_view, Sort>, 9> sort_criteria{{{"RELEVANCE", Sort::relevance},
                                                                           {"UPDATE_TIME", Sort::updated},
                                                                           {"ALPHABETIC_ASC", Sort::name},
                                                                           {"ALPHABETIC_DSC", Sort::name_descending},
                                                                           {"STARS", Sort::stars},
                                                                           {"DOWNLOADS", Sort::downloads},
+                                                                          {"SEVERITY", Sort::severity},
                                                                           {"SIZE", Sort::size},
                                                                           {"PUSH_TIME", Sort::pushed}}};
 
@@ -71,7 +72,13 @@ Result<Filter> filter_of(const graphql::Value& input) {
   return filter;
 }
 
-Result<PageRequest> page_of(const graphql::Field& field, Sort order, bool of_images) {
+// `items` is "repos", "images" or "CVEs".
+bool can_sort(std::string_view items, Sort order) {
+  if (items == "CVEs") return order == Sort::severity || order == Sort::name || order == Sort::name_descending;
+  return order != Sort::stars || items == "repos";
+}
+
+Result<PageRequest> page_of(const graphql::Field& field, Sort order, std::string_view items) {
   const graphql::Value& input = field.arguments["requestedPage"];
   const std::int32_t limit = input["limit"].integer().value_or(0);
   const std::int32_t offset = input["offset"].integer().value_or(0);
@@ -82,9 +89,8 @@ Result<PageRequest> page_of(const graphql::Field& field, Sort order, bool of_ima
   if (input["sortBy"].is_null()) return page;
   const std::string& name = input["sortBy"].text;
   const auto known = std::ranges::find(sort_criteria, name, &std::pair<std::string_view, Sort>::first);
-  if (known == sort_criteria.end() || (of_images && known->second == Sort::stars)) {
-    return bad_argument(std::string(of_images ? "sorting images" : "sorting repos") + " by '" + name +
-                        "' is not supported");
+  if (known == sort_criteria.end() || !can_sort(items, known->second)) {
+    return bad_argument("sorting " + std::string(items) + " by '" + name + "' is not supported");
   }
   page.sort = known->second;
   return page;
@@ -95,20 +101,21 @@ Result<PageRequest> page_of(const graphql::Field& field, Sort order, bool of_ima
 hansa::search::Detail detail_of(const graphql::Field& field) {
   return {.newest_image = field.selects("NewestImage"),
           .history = field.selects("History"),
-          .referrers = field.selects("Referrers")};
+          .referrers = field.selects("Referrers"),
+          .scans = field.selects("Vulnerabilities")};
 }
 
 Result<hansa::search::RepositoryQuery> repository_query(const graphql::Field& field, Sort order) {
   hansa::search::RepositoryQuery query{.detail = detail_of(field)};
   HANSA_TRY(query.filter, filter_of(field.arguments["filter"]));
-  HANSA_TRY(query.page, page_of(field, order, false));
+  HANSA_TRY(query.page, page_of(field, order, "repos"));
   return query;
 }
 
 Result<hansa::search::ImageQuery> image_query(const graphql::Field& field, Sort order) {
   hansa::search::ImageQuery query{.detail = detail_of(field)};
   HANSA_TRY(query.filter, filter_of(field.arguments["filter"]));
-  HANSA_TRY(query.page, page_of(field, order, true));
+  HANSA_TRY(query.page, page_of(field, order, "images"));
   return query;
 }
 
@@ -142,13 +149,24 @@ Result<GlobalQuery> global_query(const graphql::Field& field) {
 
 Result<hansa::search::RelatedQuery> related_query(const graphql::Field& field, hansa::search::Relation relation) {
   HANSA_TRY(ImageName name, parse_image_name(field.arguments["image"].text));
-  HANSA_TRY(const PageRequest page, page_of(field, Sort::updated, true));
+  HANSA_TRY(const PageRequest page, page_of(field, Sort::updated, "images"));
   return hansa::search::RelatedQuery{.relation = relation,
                                      .repository = std::move(name.repository),
                                      .reference = std::move(name.reference),
                                      .manifest = field.arguments["digest"].text,
                                      .page = page,
                                      .detail = detail_of(field)};
+}
+
+Result<hansa::search::FindingQuery> finding_query(const graphql::Field& field) {
+  hansa::search::FindingQuery query{.text = field.arguments["searchedCVE"].text,
+                                    .excluded = field.arguments["excludedCVE"].text};
+  HANSA_TRY(query.page, page_of(field, Sort::severity, "CVEs"));
+  const std::string& severity = field.arguments["severity"].text;
+  query.severity = scan::parse_severity(severity);
+  if (!query.severity && !severity.empty())
+    return bad_argument("severity must be UNKNOWN, LOW, MEDIUM, HIGH or CRITICAL");
+  return query;
 }
 
 Result<ImageName> parse_image_name(std::string_view text) {

@@ -26,6 +26,9 @@ Result<GlobalQuery> global_query(const graphql::Field& field);
 // Reads the arguments of BaseImageList or DerivedImageList.
 Result<hansa::search::RelatedQuery> related_query(const graphql::Field& field, hansa::search::Relation relation);
 
+// Reads the filters and the page of CVEListForImage or CVEDiffListForImages. Leaves the images to the caller.
+Result<hansa::search::FindingQuery> finding_query(const graphql::Field& field);
+
 struct ImageName {
   std::string repository;
   std::string reference;  // Not empty.

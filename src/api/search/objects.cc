@@ -8,6 +8,7 @@
 
 #include "api/search/arguments.h"
 #include "api/search/signatures.h"
+#include "api/search/vulnerabilities.h"
 #include "cloud/timestamp.h"
 
 namespace hansa::api::search {
@@ -18,19 +19,6 @@ using graphql::object;
 using graphql::Output;
 using graphql::unresolved;
 namespace results = hansa::search;
-
-// Writes the fraction of a second without trailing zeros, as Go does.
-Output time_output(const results::Timestamp& time) {
-  if (!time) return {};
-  constexpr std::int64_t second = std::nano::den;
-  std::string text = cloud::format_rfc3339(*time);
-  const std::int64_t fraction = (time->time_since_epoch().count() % second + second) % second;
-  if (fraction != 0) {
-    const std::string digits = std::to_string(second + fraction);  // The leading 1 keeps the leading zeros.
-    text.insert(text.size() - 1, '.' + digits.substr(1, digits.find_last_not_of('0')));
-  }
-  return text;
-}
 
 bool may(const auth::Access& caller, auth::Action action, const std::string& repository) {
   const auto name = oci::RepositoryName::parse(repository);
@@ -44,10 +32,6 @@ Output permissions_output(const std::string& repository, const auth::Access& cal
     if (field == "Delete") return may(caller, auth::Action::remove, repository);
     return unresolved(field);
   });
-}
-
-Output platform_output(const results::Platform& platform) {
-  return object([&](std::string_view field) -> Output { return field == "Os" ? platform.os : platform.arch; });
 }
 
 Output layer_output(const results::Layer& layer) {
@@ -76,11 +60,6 @@ Output history_output(const results::HistoryEntry& entry) {
     if (field == "HistoryDescription") return build_step_output(entry);
     return unresolved(field);
   });
-}
-
-// The counts are null, because a client would take 0 for the result of a scan.
-Output not_scanned_output() {
-  return object([](std::string_view field) { return field == "MaxSeverity" ? Output("") : Output(); });
 }
 
 Output annotations_output(const results::TextMap& annotations) {
@@ -115,7 +94,7 @@ Output summary_field(const Summary& summary, std::string_view field) {
   if (field == "IsSigned") return !summary.signatures.empty();
   if (field == "SignatureInfo") return list(summary.signatures, signature_output);
   if (field == "Referrers") return referrers_output(summary.referrers);
-  if (field == "Vulnerabilities") return not_scanned_output();
+  if (field == "Vulnerabilities") return scan_output(summary.scan);
   return unresolved(field);
 }
 
@@ -135,6 +114,23 @@ std::string_view index_state_name(const results::Status& status) {
 }
 
 }  // namespace
+
+// Writes the fraction of a second without trailing zeros, as Go does.
+Output time_output(const results::Timestamp& time) {
+  if (!time) return {};
+  constexpr std::int64_t second = std::nano::den;
+  std::string text = cloud::format_rfc3339(*time);
+  const std::int64_t fraction = (time->time_since_epoch().count() % second + second) % second;
+  if (fraction != 0) {
+    const std::string digits = std::to_string(second + fraction);  // The leading 1 keeps the leading zeros.
+    text.insert(text.size() - 1, '.' + digits.substr(1, digits.find_last_not_of('0')));
+  }
+  return text;
+}
+
+Output platform_output(const results::Platform& platform) {
+  return object([&](std::string_view field) -> Output { return field == "Os" ? platform.os : platform.arch; });
+}
 
 Output repository_output(const results::Repository& repository, const auth::Access& caller) {
   return object([&](std::string_view field) -> Output {

@@ -10,6 +10,8 @@
 
 namespace hansa::api::search {
 
+graphql::Output time_output(const hansa::search::Timestamp& time);
+graphql::Output platform_output(const hansa::search::Platform& platform);
 graphql::Output repository_output(const hansa::search::Repository& repository, const auth::Access& caller);
 graphql::Output image_output(const hansa::search::Image& image, const auth::Access& caller);
 graphql::Output referrer_output(const hansa::search::Referrer& referrer);

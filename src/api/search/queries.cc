@@ -1,6 +1,7 @@
 #include "api/search/queries.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,7 +10,9 @@
 #include <vector>
 
 #include "api/search/arguments.h"
+#include "api/search/lookup.h"
 #include "api/search/objects.h"
+#include "api/search/vulnerabilities.h"
 #include "graphql/introspection.h"
 #include "oci/digest.h"
 
@@ -24,19 +27,6 @@ using hansa::search::Referrer;
 using hansa::search::Repository;
 using hansa::search::Sort;
 
-constexpr std::string_view unknown_repository = "repo metadata not found for given repo name";
-
-bool is_missing_or_hidden(const Error& error) {
-  return error.code == ErrorCode::denied || error.code == ErrorCode::not_found;
-}
-
-// Returns the error with zot's text. zot has different texts for a missing repository in different queries.
-Error lookup_error(Error error, std::string_view repository_text, const std::string& image = {}) {
-  if (!is_missing_or_hidden(error)) return error;
-  const bool only_image = error.code == ErrorCode::not_found && error.subject == Subject::manifest;
-  return make_error(ErrorCode::not_found, only_image ? "can't find image: " + image : std::string(repository_text));
-}
-
 Output items_output(const Page<Image>& page, const auth::Access& caller) {
   return graphql::list(page.items, [&](const Image& image) { return image_output(image, caller); });
 }
@@ -47,10 +37,12 @@ Output items_output(const Page<Repository>& page, const auth::Access& caller) {
 
 // Serves PaginatedImagesResult, PaginatedReposResult and GlobalSearchResult. `items` is the field with the page.
 template <class Item>
-Output page_output(const Page<Item>& page, const auth::Access& caller, std::string_view items = "Results") {
-  return graphql::object([&page, &caller, items](std::string_view field) -> Output {
+Output page_output(const Page<Item>& page, const auth::Access& caller, std::string_view items = "Results",
+                   std::optional<std::uint64_t> unchecked = std::nullopt) {
+  return graphql::object([&page, &caller, items, unchecked](std::string_view field) -> Output {
     if (field == "Page") return page_info_output(page.total, page.items.size());
     if (field == items) return items_output(page, caller);
+    if (field == "UncheckedCount") return unchecked ? Output(*unchecked) : Output();
     return field == "Repos" ? Output() : Output(Output::List{});
   });
 }
@@ -65,7 +57,7 @@ bool needs_scanner(const Field& field) {
 
 // The state of the index needs no session, so a client can learn why other queries fail.
 bool reads_index(const Field& field) {
-  if (field.name() != "Catalog") return !graphql::is_introspection(field) && !needs_scanner(field);
+  if (field.name() != "Catalog") return !graphql::is_introspection(field);
   return std::ranges::any_of(field.fields, [](const Field& child) {
     return !child.name().starts_with("Index") && child.name() != "__typename";
   });
@@ -101,8 +93,11 @@ io::Task<void> Queries::open(const std::vector<Field>& fields) {
 io::Task<Result<Output>> Queries::resolve(const Field& field) {
   const std::string& name = field.name();
   // An empty list would say that there are no vulnerabilities.
-  if (needs_scanner(field)) co_return make_error(ErrorCode::unsupported, "cve search is disabled");
+  if (needs_scanner(field) && !search_.has_scans())
+    co_return make_error(ErrorCode::unsupported, "cve search is disabled");
   if (failure_ && reads_index(field)) co_return *failure_;
+  if (name == "CVEListForImage" || name == "CVEDiffListForImages") co_return co_await vulnerabilities(field);
+  if (name == "ImageListForCVE" || name == "ImageListWithCVEFixed") co_return co_await list_affected(field);
   if (name == "Catalog") co_return co_await catalog(field);
   if (name == "GlobalSearch") co_return co_await global_search(field);
   if (name == "Repository") co_return co_await repository(field);
@@ -147,6 +142,22 @@ Queries::Answer Queries::list_related(const Field& field) {
   auto page = co_await session_->related(std::move(query));
   if (!page) co_return lookup_error(std::move(page).error(), "repository not found", field.arguments["image"].text);
   co_return page_output(keep(*std::move(page)), caller_);
+}
+
+Queries::Answer Queries::list_affected(const Field& field) {
+  hansa::search::AffectedQuery query{.id = field.arguments["id"].text, .fixed = field.name() != "ImageListForCVE"};
+  HANSA_CO_TRY(query.images, image_query(field, Sort::updated));
+  query.images.repository = field.arguments["image"].text;
+  auto found = co_await session_->affected(std::move(query));
+  if (!found) co_return lookup_error(std::move(found).error(), unknown_repository);
+  co_return page_output(keep(std::move(found->page)), caller_, "Results", found->unchecked);
+}
+
+Queries::Answer Queries::vulnerabilities(const Field& field) {
+  const auto query = field.name() == "CVEListForImage" ? list_vulnerabilities : compare_vulnerabilities;
+  HANSA_CO_TRY(VulnerabilityAnswer answer, co_await query(*session_, field));
+  if (auto* error = std::get_if<graphql::QueryError>(&answer)) co_return Output(std::move(*error));
+  co_return vulnerabilities_output(keep(std::get<VulnerabilityList>(std::move(answer))));
 }
 
 Queries::Answer Queries::global_search(const Field& field) {

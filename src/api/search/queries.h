@@ -40,6 +40,8 @@ class Queries {
   Answer list_repositories(const graphql::Field& field);
   Answer list_images(const graphql::Field& field);
   Answer list_related(const graphql::Field& field);
+  Answer list_affected(const graphql::Field& field);
+  Answer vulnerabilities(const graphql::Field& field);
   Answer global_search(const graphql::Field& field);
   Answer repository(const graphql::Field& field);
   Answer expanded_repository(const graphql::Field& field);

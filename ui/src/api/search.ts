@@ -1,11 +1,14 @@
 // Queries of the GraphQL API. Sizes are decimal strings of bytes, and an unknown time is null.
 import { withQuery } from '../lib/router';
+import { createStore } from '../lib/store';
 import { formatReference, type Reference } from '../model/reference';
 import type { Signature, SignatureState } from '../model/signatures';
-import { ApiError, errorIn, request, requestJson } from './http';
+import type { Scan, ScanDetails } from '../model/vulnerabilities';
+import { ApiError, errorIn, request } from './http';
 
 export type Kind = 'image' | 'chart' | 'artifact';
-export type SortOrder = 'RELEVANCE' | 'UPDATE_TIME' | 'PUSH_TIME' | 'ALPHABETIC_ASC' | 'DOWNLOADS' | 'STARS' | 'SIZE';
+export type SortOrder =
+  'RELEVANCE' | 'UPDATE_TIME' | 'PUSH_TIME' | 'ALPHABETIC_ASC' | 'DOWNLOADS' | 'STARS' | 'SIZE' | 'SEVERITY';
 
 export interface Platform {
   Os: string;
@@ -40,7 +43,13 @@ export interface RepositorySummary {
   DownloadCount: number;
   StarCount: number;
   Platforms: Platform[] | null;
-  NewestImage: { Tag: string; Kind: Kind; Description: string; SignatureInfo: SignatureState[] | null } | null;
+  NewestImage: {
+    Tag: string;
+    Kind: Kind;
+    Description: string;
+    SignatureInfo: SignatureState[] | null;
+    Vulnerabilities: Scan;
+  } | null;
 }
 
 export interface Repository extends RepositorySummary {
@@ -62,6 +71,7 @@ export interface ImageSummary {
   DownloadCount: number;
   TaggedTimestamp: string | null;
   SignatureInfo: SignatureState[] | null;
+  Vulnerabilities: Scan;
   Manifests: { Digest: string; Size: string; Platform: Platform | null }[] | null;
 }
 
@@ -72,8 +82,7 @@ export interface Image extends ImageSummary {
   LastPullTimestamp: string | null;
   IsDeletable: boolean;
   SignatureInfo: Signature[] | null;
-  /** `MaxSeverity` is empty if the image was not scanned. */
-  Vulnerabilities: { MaxSeverity: string; Count: number } | null;
+  Scans: { Digest: string; Vulnerabilities: ScanDetails }[] | null;
 }
 
 export interface RelatedImage extends ImageSummary {
@@ -103,18 +112,20 @@ interface Paginated<T> {
 }
 
 const signatureFields = 'SignatureInfo { Status KeyName Reason }';
+const scanFields = 'Status Count CriticalCount HighCount MediumCount LowCount UnknownCount';
 const repositoryFields = `Name LastUpdated Size TagCount DownloadCount StarCount Platforms { Os Arch }
-  NewestImage { Tag Kind Description ${signatureFields} }`;
-const imageFields = `RepoName Tag Digest Kind Size DownloadCount TaggedTimestamp ${signatureFields}
-  Manifests { Digest Size Platform { Os Arch } }`;
+  NewestImage { Tag Kind Description ${signatureFields} Vulnerabilities { ${scanFields} } }`;
+export const imageFields = `RepoName Tag Digest Kind Size DownloadCount TaggedTimestamp ${signatureFields}
+  Manifests { Digest Size Platform { Os Arch } } Vulnerabilities { ${scanFields} }`;
+
+/** Is set when the node answers before its index has caught up. */
+export const indexWasLate = createStore(false);
 
 /** Runs a query whose only field has the alias `result`. */
-async function graphql<T>(query: string, variables: object, signal: AbortSignal): Promise<T> {
-  const body = await requestJson<{ data: { result: T } | null }>('/v2/_zot/ext/search', {
-    method: 'POST',
-    body: { query, variables },
-    signal,
-  });
+export async function graphql<T>(query: string, variables: object, signal: AbortSignal): Promise<T> {
+  const response = await request('/v2/_zot/ext/search', { method: 'POST', body: { query, variables }, signal });
+  if (response.headers.get('Hansa-Search-Index') === 'late') indexWasLate.set(true);
+  const body: { data: { result: T } | null } = await response.json();
   if (!body.data) throw errorIn(body, 200);
   return body.data.result;
 }
@@ -182,7 +193,8 @@ export async function fetchImage(reference: Reference, signal: AbortSignal): Pro
       `query ($image: String!) {
         result: Image(image: $image) {
           ${imageFields} Description PushedBy PushTimestamp LastPullTimestamp IsDeletable
-          SignatureInfo { Tool Digest Author } Vulnerabilities { MaxSeverity Count }
+          SignatureInfo { Tool Digest Author }
+          Scans: Manifests { Digest Vulnerabilities { ${scanFields} Reason ScanTime DatabaseTime } }
         }
       }`,
       { image: formatReference(reference) },

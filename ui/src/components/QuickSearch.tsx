@@ -7,6 +7,7 @@ import { paths } from '../lib/paths';
 import { useQuery } from '../lib/query';
 import { navigate } from '../lib/router';
 import { searchText } from '../model/reference';
+import { vulnerabilityId } from '../model/vulnerabilities';
 import { Icon } from './Icon';
 import { imagePath } from './lists';
 
@@ -15,7 +16,7 @@ const maxSuggestions = 7;
 interface Suggestion {
   label: string;
   to: string;
-  icon: Kind | 'search';
+  icon: Kind | 'search' | 'shield';
   detail?: string;
 }
 
@@ -35,6 +36,12 @@ function suggestionsOf(results: SearchResults | null | undefined, typed: string)
     })),
     { label: `Show ${counted(results.total, 'result')} with filters`, to: paths.explore({ q: typed }), icon: 'search' },
   ];
+}
+
+function vulnerabilitySuggestion(typed: string): Suggestion | undefined {
+  const id = vulnerabilityId(typed);
+  if (!id) return undefined;
+  return { label: id, to: paths.vulnerability(id), icon: 'shield', detail: 'Images that have this vulnerability' };
 }
 
 /** Returns a reference for the field that gets the focus when the user presses "/" outside of any other field. */
@@ -67,7 +74,8 @@ export function QuickSearch() {
     { keepPrevious: true },
   );
   const shown = open && typed !== '';
-  const suggestions = shown ? suggestionsOf(results.data, typed) : [];
+  const vulnerability = vulnerabilitySuggestion(typed);
+  const suggestions = shown ? [vulnerability ?? [], suggestionsOf(results.data, typed)].flat() : [];
   const problem = results.error ? sentence(results.error.message) : results.data?.total === 0 && 'Nothing matches.';
 
   function go(to: string) {
@@ -85,7 +93,7 @@ export function QuickSearch() {
     if (event.isComposing) return;
     if (event.key === 'ArrowDown') setActive(active + 1 < suggestions.length ? active + 1 : 0);
     else if (event.key === 'ArrowUp') setActive((active > 0 ? active : suggestions.length) - 1);
-    else if (event.key === 'Enter') go(suggestions[active]?.to ?? paths.explore({ q: typed }));
+    else if (event.key === 'Enter') go((suggestions[active] ?? vulnerability)?.to ?? paths.explore({ q: typed }));
     else if (event.key === 'Escape') edit('');
     else return;
     event.preventDefault();
@@ -103,7 +111,7 @@ export function QuickSearch() {
         aria-expanded={suggestions.length > 0}
         aria-activedescendant={suggestions[active] && `suggestion-${active}`}
         aria-keyshortcuts="/"
-        placeholder="Search repositories, tags and digests"
+        placeholder="Search names, tags, digests, CVEs"
         maxLength={256}
         autocomplete="off"
         autocapitalize="off"
@@ -132,7 +140,7 @@ export function QuickSearch() {
           </li>
         ))}
       </ul>
-      {shown && problem && (
+      {shown && problem && !vulnerability && (
         <p class="popup" role="status">
           {problem}
         </p>

@@ -6,6 +6,7 @@ import { platformNames } from '../model/manifest';
 import { KindEmblem, Platforms, RepositoryName, Time } from './display';
 import { Icon, type IconName } from './Icon';
 import { Link } from './Link';
+import { ScanBadges, showsScan } from './Severity';
 import { SignatureBadge } from './SignatureBadge';
 
 export const imagePath = (image: ImageSummary) => paths.image({ repository: image.RepoName, tag: image.Tag });
@@ -52,6 +53,7 @@ function RepositoryRow({ repository }: { repository: RepositorySummary }) {
           <Count icon="download" count={repository.DownloadCount} unit="pull" />
           {repository.StarCount > 0 && <Count icon="star" count={repository.StarCount} unit="star" />}
           <Platforms names={platformNames(repository.Platforms)} />
+          {newest && showsScan(newest) && <ScanBadges scan={newest.Vulnerabilities} />}
         </div>
       </div>
       <div class="row-side">
@@ -62,13 +64,13 @@ function RepositoryRow({ repository }: { repository: RepositorySummary }) {
   );
 }
 
-function ImageRow({ image }: { image: ImageSummary }) {
+function ImageRow({ image, to }: { image: ImageSummary; to: string }) {
   return (
     <li class="row">
       <KindEmblem kind={image.Kind} />
       <div class="row-main">
         <div class="row-title">
-          <Link to={imagePath(image)}>
+          <Link to={to}>
             <RepositoryName name={image.RepoName} />:{image.Tag}
           </Link>
           <SignatureBadge signatures={image.SignatureInfo} />
@@ -77,6 +79,7 @@ function ImageRow({ image }: { image: ImageSummary }) {
           <code>{shortDigest(image.Digest)}</code>
           <Count icon="download" count={image.DownloadCount} unit="pull" />
           <Platforms names={imagePlatforms(image)} />
+          {showsScan(image) && <ScanBadges scan={image.Vulnerabilities} />}
         </div>
       </div>
       <div class="row-side">
@@ -90,9 +93,11 @@ function ImageRow({ image }: { image: ImageSummary }) {
 export function ResultList({
   repositories = [],
   images = [],
+  pathOf = imagePath,
 }: {
   repositories?: RepositorySummary[];
   images?: ImageSummary[];
+  pathOf?: (image: ImageSummary) => string;
 }) {
   return (
     <ul class="rows">
@@ -100,7 +105,7 @@ export function ResultList({
         <RepositoryRow key={repository.Name} repository={repository} />
       ))}
       {images.map((image) => (
-        <ImageRow key={imagePath(image)} image={image} />
+        <ImageRow key={imagePath(image)} image={image} to={pathOf(image)} />
       ))}
     </ul>
   );

@@ -63,14 +63,24 @@ export function Pagination({
   );
 }
 
-export function SortSelect({ orders, value }: { orders: Record<string, { label: string }>; value: string }) {
+interface SortSelectProps {
+  orders: Record<string, { label: string; sortBy: string }>;
+  value: string;
+  /** Whether the listed items have scans, without which they cannot be sorted by severity. */
+  withScans?: boolean;
+}
+
+export function SortSelect({ orders, value, withScans }: SortSelectProps) {
+  const offered = Object.entries(orders).filter(
+    ([key, { sortBy }]) => withScans || sortBy !== 'SEVERITY' || key === value,
+  );
   return (
     <select
       aria-label="Sort by"
       value={value}
       onChange={(event) => updateQuery({ sort: event.currentTarget.value, page: undefined })}
     >
-      {Object.entries(orders).map(([key, { label }]) => (
+      {offered.map(([key, { label }]) => (
         <option key={key} value={key}>
           {label}
         </option>

@@ -6,6 +6,7 @@ export const paths = {
   explore: (values: QueryValues = {}) => withQuery('/explore', values),
   repository: (name: string) => `/image/${name}`,
   image: (reference: Reference, values: QueryValues = {}) => withQuery(`/image/${formatReference(reference)}`, values),
+  vulnerability: (id: string) => `/explore/cve/${encodeURIComponent(id)}`,
   compare: (repository: string, from?: string, to?: string) => withQuery(`/compare/${repository}`, { from, to }),
   login: (next: string) => withQuery('/login', { next: next === '/' ? '' : next }),
   apiKeys: '/user/apikey',

@@ -9,6 +9,7 @@ const searches = new Map([
   ['team/api:1.', 'Tags of team/api that start with “1.”'],
   [':rc', 'Tags of all repositories that contain “rc”'],
   ['sha256:3f1a', 'Tags whose manifest, configuration or a layer has this digest'],
+  ['CVE-2024-3094', 'Tags that have this vulnerability'],
 ]);
 const keys = new Map([
   ['/', 'Go to the search field'],

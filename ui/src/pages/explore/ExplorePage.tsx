@@ -3,6 +3,7 @@ import { IndexNotice, useCatalog } from '../../components/IndexNotice';
 import { Link } from '../../components/Link';
 import { ResultList } from '../../components/lists';
 import { FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
+import { showsScan } from '../../components/Severity';
 import { Async, EmptyState } from '../../components/states';
 import { counted } from '../../lib/format';
 import { useDebounced, useTitle } from '../../lib/hooks';
@@ -10,6 +11,7 @@ import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { chosen, useLocation } from '../../lib/router';
 import { searchText } from '../../model/reference';
+import { vulnerabilityId } from '../../model/vulnerabilities';
 import { Filters, valuesOf } from './Filters';
 
 const pageSize = 20;
@@ -20,6 +22,7 @@ const imageOrders: Orders = {
   updated: { label: 'Recently updated', sortBy: 'UPDATE_TIME' },
   pulls: { label: 'Most pulled', sortBy: 'DOWNLOADS' },
   size: { label: 'Largest', sortBy: 'SIZE' },
+  severity: { label: 'Most vulnerable', sortBy: 'SEVERITY' },
   name: { label: 'Name', sortBy: 'ALPHABETIC_ASC' },
 };
 const repositoryOrders: Orders = { ...imageOrders, stars: { label: 'Most starred', sortBy: 'STARS' } };
@@ -50,6 +53,11 @@ export function ExplorePage() {
   const results = useQuery(['search', text, filter, page], (signal) => search(text, filter, page, signal), {
     keepPrevious: true,
   });
+  const shown = [
+    ...(results.data?.images ?? []),
+    ...(results.data?.repositories.flatMap(({ NewestImage }) => NewestImage ?? []) ?? []),
+  ];
+  const vulnerability = vulnerabilityId(query.get('q') ?? '');
   useTitle(text ? `Search for ${text}` : 'Explore');
   return (
     <>
@@ -65,8 +73,13 @@ export function ExplorePage() {
         <div class="card" aria-busy={results.loading}>
           <div class="toolbar">
             <FilterField label="Search" placeholder="name, name:tag, :tag or sha256:…" />
-            <SortSelect orders={orders} value={order} />
+            <SortSelect orders={orders} value={order} withScans={shown.some(showsScan)} />
           </div>
+          {vulnerability && (
+            <p class="toolbar">
+              <Link to={paths.vulnerability(vulnerability)}>Show the images that have {vulnerability}</Link>
+            </p>
+          )}
           <Async query={results}>
             {({ repositories, images, total }) =>
               total === 0 ? (

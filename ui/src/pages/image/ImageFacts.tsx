@@ -1,25 +1,10 @@
 import type { Target, Variant } from '../../api/artifact';
-import type { Image } from '../../api/search';
 import { Digest } from '../../components/Copy';
 import { Tile, Time } from '../../components/display';
 import { counted, dateOf, numberText, sizeText, sum } from '../../lib/format';
 import { parseImageConfig } from '../../model/imageConfig';
+import { VulnerabilityTile } from '../vulnerabilities/VulnerabilityTile';
 import { SignatureTile } from './Signatures';
-
-function VulnerabilityTile({ scan }: { scan: Image['Vulnerabilities'] | undefined }) {
-  // Without a scan the count is zero too, which must not look like a clean result.
-  if (!scan?.MaxSeverity)
-    return (
-      <Tile name="Vulnerabilities" tone="quiet">
-        Not scanned
-      </Tile>
-    );
-  return (
-    <Tile name="Vulnerabilities" detail={scan.Count > 0 && `worst: ${scan.MaxSeverity.toLowerCase()}`}>
-      {numberText(scan.Count)} found
-    </Tile>
-  );
-}
 
 export function ImageFacts({ target, variant }: { target: Target; variant: Variant }) {
   const { summary } = target;
@@ -55,7 +40,7 @@ export function ImageFacts({ target, variant }: { target: Target; variant: Varia
           <SignatureTile signatures={summary.SignatureInfo} />
         </>
       ) : null}
-      {kind === 'image' && <VulnerabilityTile scan={summary?.Vulnerabilities} />}
+      {kind === 'image' && <VulnerabilityTile target={target} variant={variant} />}
       <Tile
         name={target.manifest.children.length ? 'Digest of the index' : 'Digest'}
         detail={

@@ -3,6 +3,8 @@ import type { Target, Variant } from '../../api/artifact';
 import { Tabs } from '../../components/navigation';
 import { changedQuery, chosen, useLocation } from '../../lib/router';
 import type { Reference } from '../../model/reference';
+import { scanOf } from '../vulnerabilities/useScan';
+import { Vulnerabilities } from '../vulnerabilities/Vulnerabilities';
 import { ChartDetails } from './ChartDetails';
 import { Configuration } from './Configuration';
 import { Documents } from './Documents';
@@ -20,6 +22,7 @@ export interface ImageProps {
 
 const sections = {
   layers: { label: 'Layers', Content: Layers },
+  vulnerabilities: { label: 'Vulnerabilities', Content: Vulnerabilities },
   configuration: { label: 'Configuration', Content: Configuration },
   related: { label: 'Base and derived', Content: RelatedImages },
   chart: { label: 'Chart', Content: ChartDetails },
@@ -28,11 +31,13 @@ const sections = {
   manifest: { label: 'Manifest', Content: Documents },
 } satisfies Record<string, { label: string; Content: (props: ImageProps) => ComponentChildren }>;
 
-function sectionsOf({ reference, variant }: ImageProps): (keyof typeof sections)[] {
+function sectionsOf({ reference, target, variant }: ImageProps): (keyof typeof sections)[] {
   if (variant.kind === 'chart') return ['chart', 'files', 'referrers', 'manifest'];
   if (variant.kind === 'artifact') return ['files', 'referrers', 'manifest'];
   // The search finds related images only for a tag.
-  return ['layers', 'configuration', ...(reference.tag ? (['related'] as const) : []), 'referrers', 'manifest'];
+  const related = reference.tag ? (['related'] as const) : [];
+  const scan = scanOf(target, variant)?.Status === 'disabled' ? [] : (['vulnerabilities'] as const);
+  return ['layers', ...scan, 'configuration', ...related, 'referrers', 'manifest'];
 }
 
 export function ImageTabs(props: ImageProps) {

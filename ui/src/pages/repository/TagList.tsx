@@ -4,6 +4,7 @@ import { DeleteTagsDialog } from '../../components/DeleteTagsDialog';
 import { Icon } from '../../components/Icon';
 import { Link } from '../../components/Link';
 import { FilterField, Pagination, SortSelect, usePaging } from '../../components/navigation';
+import { showsScan } from '../../components/Severity';
 import { Async, EmptyState } from '../../components/states';
 import { counted } from '../../lib/format';
 import { useDebounced } from '../../lib/hooks';
@@ -19,6 +20,7 @@ const orders = {
   name: { label: 'Name', sortBy: 'ALPHABETIC_ASC' },
   pulls: { label: 'Most pulled', sortBy: 'DOWNLOADS' },
   size: { label: 'Largest', sortBy: 'SIZE' },
+  severity: { label: 'Most vulnerable', sortBy: 'SEVERITY' },
 } satisfies Record<string, { label: string; sortBy: SortOrder }>;
 
 function CompareLink({ repository, selected }: { repository: string; selected: ImageSummary[] }) {
@@ -65,7 +67,7 @@ export function TagList({ repository, mayDelete }: { repository: string; mayDele
       </div>
       <div class="toolbar">
         <FilterField label="Filter tags" />
-        <SortSelect orders={orders} value={order} />
+        <SortSelect orders={orders} value={order} withScans={tags.data?.items.some(showsScan)} />
       </div>
       <Async query={tags}>
         {({ items, total }) =>

@@ -4,12 +4,21 @@ import { Platforms, Table, Time } from '../../components/display';
 import { Link } from '../../components/Link';
 import { imagePath, imagePlatforms, pullSizeText } from '../../components/lists';
 import { preferredPullCommand } from '../../components/PullCommand';
+import { ScanBadges, showsScan } from '../../components/Severity';
 import { numberText, shortDigest } from '../../lib/format';
 import { kindNames } from '../../model/manifest';
 import { SignatureBadge } from '../../components/SignatureBadge';
 
-function TagRow({ image, checked, onToggle }: { image: ImageSummary; checked: boolean; onToggle: () => void }) {
+interface RowProps {
+  image: ImageSummary;
+  withScans: boolean;
+  checked: boolean;
+  onToggle: () => void;
+}
+
+function TagRow({ image, withScans, checked, onToggle }: RowProps) {
   const command = preferredPullCommand(image.Kind, { repository: image.RepoName, tag: image.Tag });
+  const badges = showsScan(image) && <ScanBadges scan={image.Vulnerabilities} />;
   return (
     <tr class={checked ? 'selected' : undefined}>
       <td class="control">
@@ -23,7 +32,9 @@ function TagRow({ image, checked, onToggle }: { image: ImageSummary; checked: bo
         <code class="detail" title={image.Digest}>
           {shortDigest(image.Digest)}
         </code>
+        {badges && <div class="narrow-only">{badges}</div>}
       </th>
+      {withScans && <td class="wide-only">{badges}</td>}
       <td class="wide-only">
         {image.Kind === 'image' ? (
           <Platforms names={imagePlatforms(image)} limit={2} />
@@ -53,6 +64,7 @@ export function TagTable({
   onCheck: (tags: string[]) => void;
 }) {
   const all = images.length > 0 && images.every(({ Tag }) => checked.includes(Tag));
+  const withScans = images.some(showsScan);
   const toggle = (tag: string) =>
     onCheck(checked.includes(tag) ? checked.filter((other) => other !== tag) : [...checked, tag]);
   return (
@@ -68,6 +80,11 @@ export function TagTable({
             />
           </td>
           <th scope="col">Tag</th>
+          {withScans && (
+            <th scope="col" class="wide-only">
+              Vulnerabilities
+            </th>
+          )}
           <th scope="col" class="wide-only">
             Platforms
           </th>
@@ -88,6 +105,7 @@ export function TagTable({
           <TagRow
             key={image.Tag}
             image={image}
+            withScans={withScans}
             checked={checked.includes(image.Tag)}
             onToggle={() => toggle(image.Tag)}
           />
