@@ -164,3 +164,38 @@ groups:
         annotations:
           summary: 'The search index of {{ $labels.instance }} is not ready.'
           runbook_url: docs/how-to/runbook.md#hansasearchindexnotready
+      - alert: HansaScannerMissing
+        expr: max by (namespace, job) (hansa_scan_trivy_available) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Scanning is enabled on {{ $labels.job }}, but no node has trivy.'
+          runbook_url: docs/how-to/runbook.md#hansascannermissing
+      - alert: HansaVulnerabilityDatabaseOld
+        expr: time() - max by (namespace, job) (hansa_scan_database_updated_timestamp_seconds{database="vulnerabilities"}) > 3 * 86400
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The vulnerability database of {{ $labels.job }} is missing or older than three days.'
+          runbook_url: docs/how-to/runbook.md#hansavulnerabilitydatabaseold
+      - alert: HansaScansFailing
+        expr: max by (namespace, job) (hansa_scan_failed_manifests) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Some images in {{ $labels.job }} could not be scanned.'
+          runbook_url: docs/how-to/runbook.md#hansascansfailing
+      - alert: HansaEventsDelayed
+        expr: max by (namespace, job, sink) (hansa_events_oldest_pending_seconds) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The sink {{ $labels.sink }} of {{ $labels.job }} has events that are older than ten minutes.'
+          runbook_url: docs/how-to/runbook.md#hansaeventsdelayed
+      - alert: HansaEventsDropped
+        expr: sum by (namespace, job, reason) (increase(hansa_events_dropped_total[1h])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has dropped events ({{ $labels.reason }}).'
+          runbook_url: docs/how-to/runbook.md#hansaeventsdropped

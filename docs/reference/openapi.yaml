@@ -14,6 +14,7 @@ tags:
   - {name: health, description: Probes and metrics.}
   - {name: status, description: For administrators and readers of the metrics.}
   - {name: administration, description: For administrators.}
+  - {name: content, description: For those who may read the repository.}
   - {name: account, description: The caller's own identity and credentials.}
 
 paths:
@@ -173,6 +174,72 @@ paths:
       parameters:
         - {name: revoke, in: query, description: Invalidates all tokens., schema: {type: boolean, default: false}}
       responses: *signingKeys
+  /v2/_zot/ext/cosign:
+    post:
+      operationId: trustCosignKeys
+      tags: [administration]
+      summary: Trusts cosign public keys. Like the next two routes, it needs extensions.trust.
+      parameters:
+        - {name: name, in: query, description: The signer that verdicts show., example: release, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/octet-stream:
+            example: |
+              -----BEGIN PUBLIC KEY-----
+              MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE2DcYsBu9IEKu8AZqX0krpVZj5ALX
+              Dsq7KhTTwW/hUVd7Jn3IdkYgtXcrZJN+mYxlSFxxf8u1LimTEtNKIGUGcg==
+              -----END PUBLIC KEY-----
+            schema: {type: string, maxLength: 65536}
+      responses: &trustKeys
+        '200': {$ref: '#/components/responses/TrustKeys'}
+        default: {$ref: '#/components/responses/Error'}
+  /v2/_zot/ext/notation:
+    post:
+      operationId: trustNotationCertificates
+      tags: [administration]
+      summary: Trusts certificates for notation.
+      parameters:
+        - {name: name, in: query, schema: {type: string}}
+        - {name: truststoreType, in: query, schema: {type: string, enum: [ca, signingAuthority, tsa], default: ca}}
+      requestBody:
+        required: true
+        description: Certificates in PEM or DER.
+        content: {application/octet-stream: {schema: {type: string, format: binary}}}
+      responses: *trustKeys
+  /v2/_hansa/admin/trust-keys:
+    get:
+      operationId: listTrustKeys
+      tags: [administration]
+      summary: The trusted keys and certificates.
+      responses: *trustKeys
+    delete:
+      operationId: removeTrustKey
+      tags: [administration]
+      summary: Stops trusting a key or certificate. An unknown id gets 404.
+      parameters:
+        - name: id
+          in: query
+          required: true
+          description: The id, or at least its first 12 digits.
+          example: '50c6563a4b2e'
+          schema: {type: string}
+        - {name: store, in: query, description: The default is every store., schema: {type: string}}
+      responses: *trustKeys
+
+  /v2/{name}/_hansa/scan/{reference}:
+    get:
+      operationId: scanResult
+      tags: [content]
+      summary: The vulnerabilities of an image. It needs extensions.search.cve.
+      parameters:
+        - {name: name, in: path, required: true, description: May contain slashes., example: app, schema: {type: string}}
+        - {name: reference, in: path, required: true, description: A tag or digest., example: v1, schema: {type: string}}
+      responses:
+        '200':
+          description: The state of the scan and its findings.
+          content: {application/json: {schema: {$ref: '#/components/schemas/ScanResult'}}}
+        default: {$ref: '#/components/responses/Error'}
 
   /v2/_hansa/me:
     get:
@@ -344,7 +411,64 @@ components:
                     createdAt: {type: string, format: date-time}
                     current: {type: boolean}
                     retiredAt: {type: string, format: date-time}
+    TrustKeys:
+      description: The keys and certificates concerned.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [keys]
+            properties:
+              keys:
+                type: array
+                items:
+                  type: object
+                  required: [id, store, pem]
+                  properties:
+                    id: {type: string, description: The SHA-256 of the DER encoding.}
+                    name: {type: string}
+                    store: {type: string, enum: [cosign, ca, signingAuthority, tsa]}
+                    algorithm: {type: string}
+                    addedAt: {type: string, format: date-time}
+                    addedBy: {type: string}
+                    pem: {type: string}
+                    subject: {type: string, description: Only for a certificate.}
+                    expiresAt: {type: string, format: date-time, description: Only for a certificate.}
   schemas:
+    ScanResult:
+      type: object
+      required: [digest, state, findings]
+      properties:
+        digest: {type: string}
+        state: {type: string, enum: [not_scanned, pending, failed, not_scannable, scanned]}
+        reason: {type: string}
+        outdated: {type: boolean, description: The result comes from an earlier database.}
+        manifests:
+          type: array
+          description: The platforms that have a result.
+          items:
+            type: object
+            properties:
+              digest: {type: string}
+              scannedAt: {type: string, format: date-time}
+              databaseUpdatedAt: {type: string, format: date-time}
+        findings:
+          type: array
+          nullable: true
+          description: Null unless the state is `scanned`.
+          items:
+            type: object
+            properties:
+              id: {type: string}
+              severity: {type: string}
+              title: {type: string}
+              description: {type: string}
+              reference: {type: string}
+              packages:
+                type: array
+                items:
+                  type: object
+                  properties: {name: {type: string}, path: {type: string}, installed: {type: string}, fixed: {type: string}}
     Session:
       type: object
       required: [id, user, createdAt, expiresAt]
@@ -387,6 +511,7 @@ components:
           type: array
           description: The settings that differ between members.
           items: {type: object, properties: {rule: {type: string}, groups: {type: array, items: {}}}}
+        format: {type: integer, description: The format of the registry's data.}
         revision: {type: integer, description: The newest known metadata revision.}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         under_replicated_blobs: {type: integer}
@@ -415,6 +540,7 @@ components:
         alive: {type: boolean}
         in_layout: {type: boolean}
         version: {type: string}
+        format: {type: integer, description: The newest format that the member supports.}
         disk_total: {type: integer, description: In bytes.}
         disk_available: {type: integer, description: In bytes.}
         requests: {type: integer}

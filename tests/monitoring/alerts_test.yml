@@ -399,3 +399,93 @@ tests:
       - {series: 'hansa_search_index_ready{job="hansa",instance="a"}', values: 1+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaSearchIndexNotReady}
+  - name: HansaScannerMissing fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_scan_trivy_available{job="hansa",instance="a"}', values: 0+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaScannerMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa}
+            exp_annotations:
+              summary: 'Scanning is enabled on hansa, but no node has trivy.'
+              runbook_url: docs/how-to/runbook.md#hansascannermissing
+  - name: HansaScannerMissing is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_scan_trivy_available{job="hansa",instance="a"}', values: 1+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaScannerMissing}
+  - name: HansaVulnerabilityDatabaseOld fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_scan_database_updated_timestamp_seconds{job="hansa",instance="a",database="vulnerabilities"}', values: -345600+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaVulnerabilityDatabaseOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa}
+            exp_annotations:
+              summary: 'The vulnerability database of hansa is missing or older than three days.'
+              runbook_url: docs/how-to/runbook.md#hansavulnerabilitydatabaseold
+  - name: HansaVulnerabilityDatabaseOld is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_scan_database_updated_timestamp_seconds{job="hansa",instance="a",database="vulnerabilities"}', values: -172800+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaVulnerabilityDatabaseOld}
+  - name: HansaScansFailing fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_scan_failed_manifests{job="hansa",instance="a"}', values: 1+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaScansFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa}
+            exp_annotations:
+              summary: 'Some images in hansa could not be scanned.'
+              runbook_url: docs/how-to/runbook.md#hansascansfailing
+  - name: HansaScansFailing is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_scan_failed_manifests{job="hansa",instance="a"}', values: 1+0x40 0+0x50}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaScansFailing}
+  - name: HansaEventsDelayed fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_events_oldest_pending_seconds{job="hansa",instance="a",sink="0"}', values: 0+60x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaEventsDelayed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, sink: '0'}
+            exp_annotations:
+              summary: 'The sink 0 of hansa has events that are older than ten minutes.'
+              runbook_url: docs/how-to/runbook.md#hansaeventsdelayed
+  - name: HansaEventsDelayed is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_events_oldest_pending_seconds{job="hansa",instance="a",sink="0"}', values: 30+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaEventsDelayed}
+  - name: HansaEventsDropped fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_events_dropped_total{job="hansa",instance="a",sink="0",reason="overflow"}', values: 0+0x40 9+0x50}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaEventsDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, reason: overflow}
+            exp_annotations:
+              summary: 'hansa has dropped events (overflow).'
+              runbook_url: docs/how-to/runbook.md#hansaeventsdropped
+  - name: HansaEventsDropped is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_events_dropped_total{job="hansa",instance="a",sink="0",reason="overflow"}', values: 9+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaEventsDropped}

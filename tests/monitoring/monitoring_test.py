@@ -11,8 +11,10 @@ import pytest
 import yaml
 
 import cluster_testing as ct
+import event_sinks
 import hansa_testing as ht
 import mirror_testing as mt
+import scan_testing
 
 ALERTS = ht.ROOT / 'deploy/monitoring/alerts.yml'
 CASES = pathlib.Path(__file__).with_name('alerts_test.yml')
@@ -80,7 +82,10 @@ class RealMetrics(ht.TestCase):
         stack = self.enterContext(contextlib.ExitStack())
         disks = mt.Deployment(stack, self.directory / 'disks', 'disks', nodes=1)
         features = mt.sync_config({'urls': [disks.urls[0]], 'onDemand': True, 'tlsVerify': False})
-        ht.merge(features, {'extensions': {'search': {'enable': True}}})
+        ht.merge(features, scan_testing.config())
+        ht.merge(features, event_sinks.config({'type': 'http', 'address': f'http://127.0.0.1:{ht.free_port()}'}))
+        ht.merge(features, {'extensions': {'trust': {'enable': True, 'cosign': True},
+                                           'policy': {'rules': [{'repositories': ['prod'], 'requireSignature': True}]}}})
         bucket = mt.Deployment(stack, self.directory / 'bucket', 'bucket', features, nodes=1)
         ct.Node(disks.urls[0], mt.SECONDS).push_image('app', 'v1')
         mt.pull(bucket.urls[0], 'app', 'v1')

@@ -8,8 +8,10 @@ import urllib.parse
 import jsonschema
 import yaml
 
+import cluster_testing as ct
 import hansa_testing as ht
 import mirror_testing as mt
+import scan_testing
 
 DOCUMENT = yaml.safe_load((ht.ROOT / 'docs/reference/openapi.yaml').read_text())
 OPENAPI_SCHEMA = pathlib.Path('/usr/share/openapi-specification/schemas/v3.0/schema.json')
@@ -36,15 +38,21 @@ def strict(node):
 
 
 def example_request(path, operation):
-    """Returns the target, the body and the headers that the examples of an operation describe."""
+    """Returns the target, the body and the headers that the examples of an operation describe, or None."""
     examples = [parameter for parameter in operation.get('parameters', []) if 'example' in parameter]
     path = path.format(**{p['name']: p['example'] for p in examples if p['in'] == 'path'})
     query = urllib.parse.urlencode({p['name']: p['example'] for p in examples if p['in'] == 'query'}, doseq=True)
     target = f'{path}?{query}' if query else path
     for media_type, content in operation.get('requestBody', {}).get('content', {}).items():
-        example = content['example']
+        if not (example := content.get('example')):
+            return None
         return target, example if isinstance(example, str) else json.dumps(example), {'Content-Type': media_type}
     return target, None, {}
+
+
+class Administrator(ct.Node):
+    def request(self, method, path, body=None, headers=None):
+        return super().request(method, path, body, (headers or {}) | {'Authorization': 'Basic YWxpY2U6c2VjcmV0'})
 
 
 class OpenApi(ht.TestCase):
@@ -56,7 +64,7 @@ class OpenApi(ht.TestCase):
 
     def test_every_route_of_hansas_own_is_described(self):
         served = {path for file in (ht.ROOT / 'src').rglob('*') if file.suffix in ('.cc', '.h') and '_test' not in file.name
-                  for path in re.findall(r'"(/v2/_hansa/[\w/{}-]+)"', file.read_text())}
+                  for path in re.findall(r'"(/v2/(?:{name}/)?_hansa/[\w/{}-]+)"', file.read_text())}
         self.assertEqual(served - NOT_FOR_CLIENTS, {path for path in DOCUMENT['paths'] if '/_hansa/' in path})
 
     def check_response(self, operation, response, what):
@@ -72,17 +80,22 @@ class OpenApi(ht.TestCase):
         ht.merge(config, {'http': {'auth': {'htpasswd': {'path': str(self.directory / 'htpasswd')}, 'apikey': True},
                                    'accessControl': {'adminPolicy': {'users': ['alice'], 'actions': ht.ALL_ACTIONS},
                                                      'metrics': {'users': ['alice']}}}})
+        ht.merge(config, scan_testing.config())
+        ht.merge(config, {'extensions': {'trust': {'enable': True, 'cosign': True}}})
         stack = self.enterContext(contextlib.ExitStack())
-        node = mt.Deployment(stack, self.directory / 'cluster', 'disks', config, nodes=1).clients()[0]
-        alice = {'Authorization': 'Basic YWxpY2U6c2VjcmV0'}
-        node.expect(200, 'GET', '/v2/', None, alice | {'X-ZOT-API-CLIENT': 'zot-ui'})  # Starts a session.
+        url = mt.Deployment(stack, self.directory / 'cluster', 'disks', config, nodes=1).urls[0]
+        node, anonymous = Administrator(url, mt.SECONDS), ct.Node(url, mt.SECONDS)
+        node.expect(200, 'GET', '/v2/', None, {'X-ZOT-API-CLIENT': 'zot-ui'})  # Starts a session.
+        scan_testing.push_databases(node)
+        scan_testing.push_image(node, 'app', 'v1', debian={'openssl': '3.0.1-1'})
+        scan_testing.wait_scanned(node, 'app', 'v1')
         for method in METHOD_ORDER:
             for path, operations in strict(DOCUMENT['paths']).items():
-                if operation := operations.get(method):
-                    target, body, headers = example_request(path, operation)
-                    response = node.request(method.upper(), target, body, headers | alice)
+                if (operation := operations.get(method)) and (example := example_request(path, operation)):
+                    target, body, headers = example
+                    response = node.request(method.upper(), target, body, headers)
                     self.assertLess(response.status, 300, f'{method} {target}: {response.body}')
                     self.check_response(operation, response, f'{method} {target}')
-                    refused = node.request(method.upper(), target, body, headers)
+                    refused = anonymous.request(method.upper(), target, body, headers)
                     self.assertEqual(refused.status, 200 if operation.get('security') == [] else 401, target)
                     self.check_response(operation, refused, f'{method} {target} without a login')
