@@ -1,0 +1,18 @@
+# The configuration of every node in compose.yaml.
+storage:
+  rootDirectory: /var/lib/hansa
+http:
+  address: 0.0.0.0
+  port: 5000
+cluster:
+  node:
+    url: http://${env:NODE_NAME}:5000
+  discovery:
+    nodes: ["node1:5001", "node2:5001", "node3:5001"]
+    secret: ${env:HANSA_CLUSTER_SECRET}
+  # Clients on the host cannot follow a redirect to the name of a container.
+  route: local
+extensions:
+  metrics: {enable: true}
+  search: {enable: true}
+  ui: {enable: true}

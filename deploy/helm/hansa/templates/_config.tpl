@@ -1,0 +1,62 @@
+{{/* Hansa's configuration as JSON: the keys that the chart owns, then `config`, then the chart's defaults. */}}
+{{- define "hansa.config" -}}
+{{- $owned := include "hansa.ownedConfig" . | fromYaml -}}
+{{- $defaults := include "hansa.defaultConfig" . | fromYaml -}}
+{{- mergeOverwrite $defaults (deepCopy (.Values.config | default dict)) $owned | toPrettyJson -}}
+{{- end -}}
+
+{{- define "hansa.ownedConfig" -}}
+storage:
+  # The root of a volume may contain lost+found.
+  rootDirectory: /var/lib/hansa/data
+http:
+  address: 0.0.0.0
+  port: 5000
+  {{- if .Values.tls.existingSecret }}
+  tls: {cert: /run/hansa/tls/tls.crt, key: /run/hansa/tls/tls.key}
+  {{- end }}
+  {{- if .Values.logins.enabled }}
+  auth:
+    htpasswd: {path: /run/hansa/logins/htpasswd}
+  {{- end }}
+cluster:
+  {{- if eq .Values.mode "disk" }}
+  {{- $name := include "hansa.name" . }}
+  {{- $domain := printf "%s-pods.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain }}
+  node:
+    url: {{ include "hansa.scheme" . }}://${env:POD_NAME}.{{ $domain }}:5000
+    peer: ${env:POD_NAME}.{{ $domain }}:5001
+  discovery:
+    secret: ${file:/run/hansa/cluster/secret}
+    nodes:
+      {{- range until (int .Values.replicaCount) }}
+      - {{ $name }}-{{ . }}.{{ $domain }}:5001
+      {{- end }}
+  {{- else }}
+  secretFile: /run/hansa/cluster/secret
+  {{- end }}
+{{- end -}}
+
+{{- define "hansa.defaultConfig" -}}
+http:
+  {{- if .Values.ingress.enabled }}
+  externalUrl: {{ include "hansa.ingressUrl" . }}
+  {{- end }}
+  {{- if .Values.logins.enabled }}
+  accessControl:
+    adminPolicy: {users: [admin], actions: [read, create, update, delete]}
+    metrics: {users: [prometheus]}
+  {{- end }}
+{{- if eq .Values.mode "disk" }}
+cluster:
+  # Most clients, including the kubelet, cannot follow a redirect to the name of a pod.
+  route: local
+{{- end }}
+{{- end -}}
+
+{{/* Running members do not use the list of nodes, so adding a pod need not restart the others. */}}
+{{- define "hansa.configChecksum" -}}
+{{- $config := include "hansa.config" . | fromJson -}}
+{{- $_ := unset (dig "cluster" "discovery" dict $config) "nodes" -}}
+{{- toJson $config | sha256sum -}}
+{{- end -}}

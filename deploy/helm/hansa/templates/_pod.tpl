@@ -1,0 +1,112 @@
+{{/* The pod template of both modes. */}}
+{{- define "hansa.pod" -}}
+{{- $maintenance := and (eq .Values.mode "disk") .Values.disk.maintenance -}}
+{{- $scheme := include "hansa.scheme" . | upper -}}
+metadata:
+  labels:
+    {{- include "hansa.labels" . | nindent 4 }}
+    {{- with .Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
+  annotations:
+    checksum/config: {{ include "hansa.configChecksum" . | quote }}
+    {{- with .Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  serviceAccountName: {{ .Values.serviceAccount.existing | default (include "hansa.name" .) }}
+  automountServiceAccountToken: false
+  # The variables of a Service named hansa would begin with HANSA_.
+  enableServiceLinks: false
+  terminationGracePeriodSeconds: {{ ternary 1 .Values.terminationGracePeriodSeconds $maintenance }}
+  securityContext: {{ toJson .Values.podSecurityContext }}
+  {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
+  {{- with get $.Values $key }}
+  {{ $key }}: {{ toJson . }}
+  {{- end }}
+  {{- end }}
+  {{- with .Values.affinity | default (include "hansa.antiAffinity" . | fromYaml) }}
+  affinity:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  containers:
+    - name: hansa
+      {{- with .Values.image }}
+      image: "{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}"
+      imagePullPolicy: {{ .pullPolicy }}
+      {{- end }}
+      {{- if $maintenance }}
+      command: [sleep, 365d]
+      {{- else }}
+      args: [serve, /etc/hansa/config.json]
+      # /livez succeeds while a pod waits for the others, so that it is not killed for their absence.
+      startupProbe:
+        httpGet: {path: /livez, port: registry, scheme: {{ $scheme }}}
+        periodSeconds: 2
+        timeoutSeconds: 2
+        failureThreshold: 60
+      livenessProbe:
+        httpGet: {path: /livez, port: registry, scheme: {{ $scheme }}}
+        periodSeconds: 10
+        timeoutSeconds: 5
+        failureThreshold: 6
+      readinessProbe:
+        httpGet: {path: /readyz, port: registry, scheme: {{ $scheme }}}
+        periodSeconds: 2
+        timeoutSeconds: 2
+        failureThreshold: 2
+      {{- end }}
+      ports:
+        - {name: registry, containerPort: 5000}
+        {{- if eq .Values.mode "disk" }}
+        - {name: peer, containerPort: 5001}
+        - {name: etcd-client, containerPort: 5379}
+        - {name: etcd-peer, containerPort: 5380}
+        {{- end }}
+      env:
+        - {name: HANSA_CONTAINER, value: "1"}
+        - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        {{- with .Values.env }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- with .Values.envFrom }}
+      envFrom: {{ toJson . }}
+      {{- end }}
+      resources: {{ toJson .Values.resources }}
+      securityContext: {{ toJson .Values.securityContext }}
+      volumeMounts:
+        - {name: data, mountPath: /var/lib/hansa}
+        - {name: config, mountPath: /etc/hansa, readOnly: true}
+        - {name: cluster-secret, mountPath: /run/hansa/cluster, readOnly: true}
+        {{- if .Values.logins.enabled }}
+        - {name: logins, mountPath: /run/hansa/logins, readOnly: true}
+        {{- end }}
+        {{- if .Values.tls.existingSecret }}
+        - {name: tls, mountPath: /run/hansa/tls, readOnly: true}
+        {{- end }}
+        {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
+  volumes:
+    {{- if eq .Values.mode "bucket" }}
+    - {name: data, emptyDir: {{ toJson (.Values.bucket.cache | default dict) }}}
+    {{- end }}
+    - {name: config, configMap: {name: {{ include "hansa.name" . }}}}
+    - name: cluster-secret
+      secret: {secretName: {{ include "hansa.clusterSecret" . }}, items: [{key: secret, path: secret}]}
+    {{- if .Values.logins.enabled }}
+    - name: logins
+      secret: {secretName: {{ include "hansa.loginsSecret" . }}, items: [{key: htpasswd, path: htpasswd}]}
+    {{- end }}
+    {{- with .Values.tls.existingSecret }}
+    - {name: tls, secret: {secretName: {{ . }}}}
+    {{- end }}
+    {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
+{{- end -}}
+
+{{- define "hansa.antiAffinity" -}}
+{{- if ne .Values.antiAffinity "none" -}}
+{{- $pods := dict "matchLabels" (include "hansa.selector" . | fromYaml) | toJson -}}
+podAntiAffinity:
+  preferredDuringSchedulingIgnoredDuringExecution:
+    - {weight: 50, podAffinityTerm: {topologyKey: topology.kubernetes.io/zone, labelSelector: {{ $pods }}}}
+  {{- if eq .Values.antiAffinity "preferred" }}
+    - {weight: 100, podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {{ $pods }}}}
+  {{- else }}
+  requiredDuringSchedulingIgnoredDuringExecution:
+    - {topologyKey: kubernetes.io/hostname, labelSelector: {{ $pods }}}
+  {{- end }}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,43 @@
+{{- /* Refuses the combinations of values that values.schema.json cannot explain well. Renders nothing. */ -}}
+{{- $config := .Values.config | default dict -}}
+{{- $disk := eq .Values.mode "disk" -}}
+{{- $driver := dig "storage" "storageDriver" nil $config -}}
+{{- if and $disk $driver -}}
+  {{- fail "config.storage.storageDriver names a bucket; set mode to bucket, or remove it" -}}
+{{- end -}}
+{{- if not (or $disk $driver) -}}
+  {{- fail "mode is bucket, but config.storage.storageDriver is missing; name the bucket there" -}}
+{{- end -}}
+{{- if and $disk (lt (int .Values.replicaCount) 3) -}}
+  {{- fail "replicaCount must be at least 3 on disks, because fewer pods cannot lose one of them" -}}
+{{- end -}}
+{{- if and $disk (dig "cluster" "metadata" "etcd" nil $config) -}}
+  {{- fail "config.cluster.metadata.etcd is not supported on disks, where the pods run their own etcd; remove it" -}}
+{{- end -}}
+{{- $owned := list "storage.rootDirectory" "http.address" "http.port" "http.tls.cert" "http.tls.key" "cluster.node" "cluster.discovery" "cluster.secretFile" -}}
+{{- if .Values.logins.enabled }}{{ $owned = append $owned "http.auth.htpasswd" }}{{ end -}}
+{{- range $path := $owned -}}
+  {{- $value := $config -}}
+  {{- range splitList "." $path }}{{ $value = get ($value | default dict) . }}{{ end -}}
+  {{- if $value }}{{ fail (printf "config.%s is set by the chart; remove it" $path) }}{{ end -}}
+{{- end -}}
+{{- if and .Values.ingress.enabled (not .Values.ingress.host) -}}
+  {{- fail "ingress.host is missing; set it to the name that clients use" -}}
+{{- end -}}
+{{- with .Values.monitoring.serviceMonitor -}}
+  {{- if and .enabled (not (dig "extensions" "metrics" "enable" false $config)) -}}
+    {{- fail "the ServiceMonitor needs config.extensions.metrics.enable" -}}
+  {{- end -}}
+  {{- if and .enabled $.Values.tls.existingSecret (not .tlsConfig) -}}
+    {{- fail "monitoring.serviceMonitor.tlsConfig is missing; give the serverName and the CA of tls.existingSecret" -}}
+  {{- end -}}
+{{- end -}}
+
+{{- $name := include "hansa.name" . -}}
+{{- if lookup "apps/v1" (ternary "Deployment" "StatefulSet" $disk) .Release.Namespace $name -}}
+  {{- fail "mode cannot change, because the images would not move; install a second release and copy them" -}}
+{{- end -}}
+{{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int -}}
+{{- if and (lt (int .Values.replicaCount) $running) (ne (int .Values.disk.scaleDownFrom) $running) -}}
+  {{- fail (printf "removing pods can lose images and the quorum; run hansa cluster drain for each of them first, then set disk.scaleDownFrom=%d" $running) -}}
+{{- end -}}

@@ -1,0 +1,17 @@
+{{- if eq .Values.mode "bucket" -}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "hansa.metadata" (list . "") | nindent 2 }}
+spec:
+  replicas: {{ .Values.replicaCount }}
+  minReadySeconds: 5
+  strategy:
+    # If the pods must be on different machines, there may be no machine for an additional one.
+    rollingUpdate: {maxSurge: 1, maxUnavailable: {{ ternary 1 0 (eq .Values.antiAffinity "required") }}}
+  selector:
+    matchLabels:
+      {{- include "hansa.selector" . | nindent 6 }}
+  template:
+    {{- include "hansa.pod" . | nindent 4 }}
+{{- end }}

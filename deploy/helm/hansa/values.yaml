@@ -1,0 +1,105 @@
+# docs/how-to/run-on-kubernetes.md is the guide to this chart.
+
+# disk: a StatefulSet in which every pod stores all images on its own volume.
+# bucket: a Deployment on the bucket in config.storage.storageDriver.
+mode: disk
+replicaCount: 3  # At least 3 on disks.
+
+image:
+  repository: hansa
+  tag: ""     # Default: the chart's appVersion.
+  digest: ""  # If set, it replaces the tag.
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+# Hansa's configuration (docs/reference/configuration.md). The chart adds the addresses, the paths and the logins.
+# Keep secrets out of it: write ${env:NAME} or ${file:PATH}, and supply them with envFrom or extraVolumes.
+config:
+  extensions:
+    metrics: {enable: true}
+    search: {enable: true}
+    ui: {enable: true}
+
+disk:
+  size: 50Gi
+  storageClass: ""   # Default: that of the cluster. It must provide block or local storage, not NFS.
+  scaleDownFrom: 0   # To lower replicaCount, drain the last pods first, and then set this to the current count.
+  maintenance: false # Start the pods without Hansa, for commands that need a stopped server.
+
+bucket:
+  cache: {}  # The emptyDir of the cache. A sizeLimit must exceed config.storage.cacheSize (10GiB).
+
+# The chart generates each of the next two Secrets once, unless you name your own. Tools that render the chart without
+# access to the cluster, such as Argo CD, would generate new ones every time, so use your own with them.
+clusterSecret:
+  existingSecret: ""  # Needs the key "secret", with at least 32 characters.
+logins:
+  enabled: true       # A password file with the administrator "admin" and the reader of the metrics "prometheus".
+  existingSecret: ""  # Needs the key "htpasswd", and for the ServiceMonitor "metrics-user" and "metrics-password".
+
+tls:
+  existingSecret: ""  # A Secret of the type kubernetes.io/tls. With it the pods serve HTTPS.
+
+service:
+  type: ClusterIP
+  port: 5000
+  annotations: {}
+
+ingress:
+  enabled: false
+  className: ""
+  host: ""
+  tlsSecret: ""
+  annotations: {}  # Lift the controller's limit on the size of a request here, because layers are large.
+
+monitoring:
+  labels: {}  # For the ServiceMonitor and the PrometheusRule, so that your Prometheus selects them.
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    tlsConfig: {}  # Required with tls.existingSecret.
+  alerts:
+    enabled: false
+  dashboard:
+    enabled: false
+    labels: {grafana_dashboard: "1"}
+
+# A CPU limit also limits the number of threads.
+resources:
+  requests: {cpu: 250m, memory: 512Mi}
+
+# Whether the pods must be on different machines: required, preferred or none. `affinity` replaces this rule.
+antiAffinity: required
+affinity: {}
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ""
+podDisruptionBudget:
+  enabled: true
+# Covers cluster.stopDelay (5 s), open uploads (15 s), http.shutdownTimeout (30 s) and the stop of etcd (10 s).
+terminationGracePeriodSeconds: 70
+
+serviceAccount:
+  existing: ""     # The name of your own. By default the chart creates one without permissions.
+  annotations: {}  # For example eks.amazonaws.com/role-arn.
+podAnnotations: {}
+podLabels: {}
+env: []
+envFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
