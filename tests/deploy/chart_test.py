@@ -1,0 +1,165 @@
+"""Checks the Helm chart with helm, and installs it on a real Kubernetes API server that has no nodes."""
+import json
+import shutil
+import ssl
+import subprocess
+import urllib.error
+import urllib.request
+
+import pytest
+import yaml
+
+import hansa_testing as ht
+import helm_chart as chart
+import store_servers
+
+API_SERVER = ht.CLIENTS / 'kubernetes/bin/kube-apiserver'
+TOKEN = 'administrator-token'
+START_SECONDS = 300
+BUCKET = {'storage': {'storageDriver': {'name': 's3', 'bucket': 'images'}}}
+# Every optional part of the pod that the guide does not use.
+EXTRAS = {'tls': {'existingSecret': 'tls'}, 'antiAffinity': 'preferred', 'imagePullSecrets': [{'name': 'pull'}],
+          'nodeSelector': {'disk': 'ssd'}, 'tolerations': [{'operator': 'Exists'}], 'podLabels': {'team': 'a'},
+          'podAnnotations': {'note': 'b'}, 'env': [{'name': 'A', 'value': '1'}], 'disk': {'storageClass': 'fast'},
+          'extraVolumes': [{'name': 'more', 'emptyDir': {}}], 'extraVolumeMounts': [{'name': 'more', 'mountPath': '/more'}],
+          'image': {'digest': ht.sha256(b'')}, 'service': {'type': 'NodePort', 'annotations': {'note': 'c'}},
+          'monitoring': {'serviceMonitor': {'tlsConfig': {'serverName': 'registry.example'}}}}
+
+
+class Templates(ht.TestCase):
+    def test_lint_passes_in_both_modes(self):
+        for values in ({}, chart.guide_values('disk'), chart.guide_values('bucket')):
+            chart.helm('lint', '--strict', f'--kube-version={chart.KUBERNETES_VERSION}', chart.CHART, values=values)
+
+    def test_the_chart_and_the_compose_file_name_this_version(self):
+        version = ht.run(ht.BINARY, 'version').stdout.split()[1]
+        self.assertEqual(yaml.safe_load((chart.CHART / 'Chart.yaml').read_text())['appVersion'], version)
+        self.assertIn(f'hansa:{version}}}', (ht.ROOT / 'deploy/compose/compose.yaml').read_text())
+
+    def test_bad_values_are_explained(self):
+        monitor = {'serviceMonitor': {'enabled': True}}
+        for values, message in [({'replicas': 3}, "'replicas' not allowed"), ({'mode': 's3'}, "'disk', 'bucket'"),
+                                ({'replicaCount': 2}, 'at least 3'), ({'mode': 'bucket'}, 'storageDriver is missing'),
+                                ({'config': BUCKET}, 'set mode to bucket'),
+                                ({'config': {'http': {'port': 80}}}, 'config.http.port is set by the chart'),
+                                ({'ingress': {'enabled': True}}, 'ingress.host is missing'),
+                                ({'monitoring': monitor, 'tls': {'existingSecret': 'a'}}, 'tlsConfig is missing')]:
+            self.assertIn(message, chart.template(values, check=False).stderr)
+
+    def test_a_new_configuration_restarts_the_pods_but_a_new_pod_does_not(self):
+        def pod(values):
+            return chart.workload(chart.render(values))['spec']['template']
+        self.assertEqual(pod({}), pod({'replicaCount': 4}))
+        self.assertNotEqual(pod({}), pod({'config': {'log': {'level': 'debug'}}}))
+
+    def test_existing_secrets_replace_the_generated_ones(self):
+        objects = chart.render({'clusterSecret': {'existingSecret': 'one'}, 'logins': {'existingSecret': 'two'}})
+        self.assertNotIn('Secret', [kind for kind, _ in objects])
+        volumes = chart.workload(objects)['spec']['template']['spec']['volumes']
+        self.assertEqual([volume['secret']['secretName'] for volume in volumes if 'secret' in volume], ['one', 'two'])
+
+    def test_the_alerts_and_the_dashboard_are_unchanged(self):
+        objects, source = chart.render(chart.guide_values('disk')), ht.ROOT / 'deploy/monitoring'
+        self.assertEqual(objects['PrometheusRule', 'hansa']['spec'], yaml.safe_load((source / 'alerts.yml').read_text()))
+        self.assertEqual(objects['ConfigMap', 'hansa-dashboard']['data']['hansa.json'],
+                         (source / 'dashboard.json').read_text())
+
+
+@pytest.mark.slow
+@pytest.mark.release_only
+class ApiServer(ht.TestCase):
+    def setUp(self):
+        super().setUp()
+        if not API_SERVER.exists() or not shutil.which('etcd'):
+            ht.missing_tool('kube-apiserver or etcd is not installed; ./dev test installs them')
+        self.tls, self.url = ht.Certificates(self.directory), f'https://127.0.0.1:{ht.free_port()}'
+        etcd, peer = (f'http://127.0.0.1:{ht.free_port()}' for _ in range(2))
+        (self.directory / 'tokens').write_text(f'{TOKEN},admin,admin,system:masters\n')
+        self.spawn('etcd', '--data-dir=etcd', f'--listen-client-urls={etcd}', f'--advertise-client-urls={etcd}',
+                   f'--listen-peer-urls={peer}')
+        server = self.spawn(
+            API_SERVER, f'--etcd-servers={etcd}', '--bind-address=127.0.0.1', f'--secure-port={self.url.split(":")[2]}',
+            '--advertise-address=192.0.2.1', '--endpoint-reconciler-type=none', '--service-cluster-ip-range=10.0.0.0/24',
+            f'--tls-cert-file={self.tls.cert}', f'--tls-private-key-file={self.tls.key}', '--token-auth-file=tokens',
+            '--service-account-issuer=https://issuer.example', f'--service-account-key-file={self.tls.key}',
+            f'--service-account-signing-key-file={self.tls.key}', '--enable-priority-and-fairness=false',
+            '--watch-cache=false')
+        self.context = ssl.create_default_context(cafile=self.tls.ca)
+        ht.wait_for(lambda: server.poll() is not None or self.request('/readyz')[0] == 200, START_SECONDS, 'the API server')
+        self.assertIsNone(server.poll(), (self.directory / 'log').read_text()[-3000:])
+        for kind in ('ServiceMonitor', 'PrometheusRule'):
+            self.define(kind)
+
+    def spawn(self, *command):
+        with open(self.directory / 'log', 'ab') as log:
+            process = subprocess.Popen(command, cwd=self.directory, stdout=log, stderr=log,
+                                       preexec_fn=store_servers.end_with_parent)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def request(self, path, body=None):
+        """Sends GET, or POST if there is a body. Returns (status, text)."""
+        headers = {'Authorization': f'Bearer {TOKEN}', 'Content-Type': 'application/json'}
+        request = urllib.request.Request(self.url + path, body and json.dumps(body).encode(), headers)
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=self.context))
+        try:
+            with opener.open(request, timeout=60) as response:
+                return response.status, response.read().decode()
+        except urllib.error.HTTPError as error:
+            return error.code, error.read().decode()
+        except OSError as error:
+            return 0, str(error)
+
+    def create(self, path, body):
+        status, text = self.request(path, body)
+        self.assertEqual(status, 201, text)
+
+    def define(self, kind):
+        """Defines a kind of the Prometheus operator, without its schema."""
+        group, plural = 'monitoring.coreos.com', kind.lower() + 's'
+        schema = {'openAPIV3Schema': {'type': 'object', 'x-kubernetes-preserve-unknown-fields': True}}
+        self.create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+            'metadata': {'name': f'{plural}.{group}'},
+            'spec': {'group': group, 'scope': 'Namespaced', 'names': {'kind': kind, 'plural': plural},
+                     'versions': [{'name': 'v1', 'served': True, 'storage': True, 'schema': schema}]}})
+        ht.wait_for(lambda: plural in self.request(f'/apis/{group}/v1')[1], START_SECONDS, f'{kind} is served')
+
+    def install(self, namespace, values, check=True):
+        return chart.helm('upgrade', '--install', 'hansa', chart.CHART, f'--namespace={namespace}', '--kubeconfig=/dev/null',
+                          f'--kube-apiserver={self.url}', f'--kube-token={TOKEN}', f'--kube-ca-file={self.tls.ca}',
+                          values=values, check=check)
+
+    def generated_secrets(self, namespace):
+        return [json.loads(self.request(f'/api/v1/namespaces/{namespace}/secrets/hansa-{name}')[1])['data']
+                for name in ('cluster', 'logins')]
+
+    def check_pod(self, namespace, values):
+        """Creates a pod as the controller would, because the Pod Security level is enforced only for pods."""
+        workload = chart.workload(chart.render(values))
+        pod = workload['spec']['template']
+        pod['metadata']['name'] = 'hansa-0'
+        for claim in workload['spec'].get('volumeClaimTemplates', []):
+            pod['spec']['volumes'].append({'name': claim['metadata']['name'], 'persistentVolumeClaim': {'claimName': 'a'}})
+        path = f'/api/v1/namespaces/{namespace}/pods?dryRun=All&fieldValidation=Strict'
+        self.create(path, pod)
+        del pod['spec']['securityContext']
+        self.assertIn('violates PodSecurity', self.request(path, pod)[1])
+
+    def test_both_modes_are_installed_and_upgraded_at_the_restricted_level(self):
+        for mode, other in (('disk', 'bucket'), ('bucket', 'disk')):
+            labels = {'pod-security.kubernetes.io/enforce': 'restricted'}
+            self.create('/api/v1/namespaces', {'metadata': {'name': mode, 'labels': labels}})
+            values = chart.guide_values(mode)
+            installed = self.install(mode, values)
+            self.assertIn('hansa cluster status', installed.stdout)
+            self.check_pod(mode, values)
+            secrets = self.generated_secrets(mode)
+            ht.merge(values, EXTRAS | {'replicaCount': 4})
+            upgraded = self.install(mode, values)
+            self.assertNotIn('unknown field', installed.stderr + upgraded.stderr)
+            self.check_pod(mode, values)
+            self.assertEqual(self.generated_secrets(mode), secrets)
+            self.assertIn('mode cannot change', self.install(mode, chart.guide_values(other), check=False).stderr)
+        self.assertIn('hansa cluster drain', self.install('disk', {'disk': {'storageClass': 'fast'}}, check=False).stderr)
+        self.install('disk', {'disk': {'storageClass': 'fast', 'scaleDownFrom': 4, 'maintenance': True}})
