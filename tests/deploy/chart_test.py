@@ -20,7 +20,7 @@ BUCKET = {'storage': {'storageDriver': {'name': 's3', 'bucket': 'images'}}}
 # Every optional part of the pod that the guide does not use.
 EXTRAS = {'tls': {'existingSecret': 'tls'}, 'antiAffinity': 'preferred', 'imagePullSecrets': [{'name': 'pull'}],
           'nodeSelector': {'disk': 'ssd'}, 'tolerations': [{'operator': 'Exists'}], 'podLabels': {'team': 'a'},
-          'podAnnotations': {'note': 'b'}, 'env': [{'name': 'A', 'value': '1'}], 'disk': {'storageClass': 'fast'},
+          'podAnnotations': {'note': 'b'}, 'env': [{'name': 'A', 'value': '1'}],
           'extraVolumes': [{'name': 'more', 'emptyDir': {}}], 'extraVolumeMounts': [{'name': 'more', 'mountPath': '/more'}],
           'image': {'digest': ht.sha256(b'')}, 'service': {'type': 'NodePort', 'annotations': {'note': 'c'}},
           'monitoring': {'serviceMonitor': {'tlsConfig': {'serverName': 'registry.example'}}}}
@@ -81,7 +81,7 @@ class ApiServer(ht.TestCase):
             API_SERVER, f'--etcd-servers={etcd}', '--bind-address=127.0.0.1', f'--secure-port={self.url.split(":")[2]}',
             '--advertise-address=192.0.2.1', '--endpoint-reconciler-type=none', '--service-cluster-ip-range=10.0.0.0/24',
             f'--tls-cert-file={self.tls.cert}', f'--tls-private-key-file={self.tls.key}', '--token-auth-file=tokens',
-            '--service-account-issuer=https://issuer.example', f'--service-account-key-file={self.tls.key}',
+            '--service-account-issuer=https://issuer.example', f'--service-account-key-file={self.tls.cert}',
             f'--service-account-signing-key-file={self.tls.key}', '--enable-priority-and-fairness=false',
             '--watch-cache=false')
         self.context = ssl.create_default_context(cafile=self.tls.ca)
@@ -150,7 +150,7 @@ class ApiServer(ht.TestCase):
         for mode, other in (('disk', 'bucket'), ('bucket', 'disk')):
             labels = {'pod-security.kubernetes.io/enforce': 'restricted'}
             self.create('/api/v1/namespaces', {'metadata': {'name': mode, 'labels': labels}})
-            values = chart.guide_values(mode)
+            values = chart.guide_values(mode) | {'disk': {'storageClass': 'fast'}}
             installed = self.install(mode, values)
             self.assertIn('hansa cluster status', installed.stdout)
             self.check_pod(mode, values)

@@ -23,6 +23,7 @@ config:
     ui: {enable: true}
 
 disk:
+  # Kubernetes refuses later changes of these two. To enlarge the volumes, edit their PersistentVolumeClaims.
   size: 50Gi
   storageClass: ""   # Default: that of the cluster. It must provide block or local storage, not NFS.
   scaleDownFrom: 0   # To lower replicaCount, drain the last pods first, and then set this to the current count.
