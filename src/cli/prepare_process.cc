@@ -1,6 +1,7 @@
 #include "cli/prepare_process.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <string_view>
 
 #include "cli/command_parts.h"
@@ -25,6 +26,8 @@ void hide_tokens(std::span<char*> arguments) {
 
 std::optional<int> prepare_process(std::span<char*> arguments) {
   hide_tokens(arguments);
+  // Resolve the names of etcd like all others. gRPC's own resolver waits for DNS even if /etc/hosts has the name.
+  ::setenv("GRPC_DNS_RESOLVER", "native", 0);
   const auto exit_code = server::act_as_init();
   if (!exit_code) return fail(exit_code.error());
   return *exit_code;

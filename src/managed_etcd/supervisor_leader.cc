@@ -144,7 +144,12 @@ void ManagedEtcd::update_endpoints(const meta::etcd::MembersReply& reply) {
     known_urls_ = std::move(urls);
   }
   const auto now = endpoints();
-  std::erase_if(channels_, [&now](const auto& one) { return std::ranges::find(now, one.first) == now.end(); });
+  // Keep the channel to a learner too. If connecting took longer than a poll may, it would otherwise never be promoted.
+  auto in_use = now;
+  for (const auto& member : reply.members) {
+    if (member.learner && !member.client_urls.empty()) in_use.push_back(settings_of(member.client_urls.front()));
+  }
+  std::erase_if(channels_, [&in_use](const auto& one) { return std::ranges::find(in_use, one.first) == in_use.end(); });
   if (endpoints_listener_) endpoints_listener_(now);  // There is no listener during startup.
 }
 
