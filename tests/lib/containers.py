@@ -225,7 +225,10 @@ class TestCase(ht.TestCase):
     def wait_healthy(self, containers):
         """Waits until the containers form one healthy cluster, without other live members."""
         def is_healthy(status):
-            return status['health'] == 'healthy' and sum(m['alive'] for m in status['members']) == len(containers)
+            # A node reports no problem with the voters before it has polled them.
+            voters = [voter for voter in status.get('voters', {}).get('members', []) if not voter['learner']]
+            return (status['health'] == 'healthy' and ('bucket' in status or len(voters) == 3)
+                    and sum(member['alive'] for member in status['members']) == len(containers))
         self.wait_ready(containers)
         self.wait(lambda: all(is_healthy(self.status(c)) for c in containers), 'a healthy cluster', containers)
 
