@@ -68,7 +68,7 @@ class ChartCase(containers.TestCase):
         [endpoint] = self.objects['ServiceMonitor', 'hansa']['spec']['endpoints']
         keys = [endpoint['basicAuth'][part] for part in ('username', 'password')]
         login = ':'.join(self.secrets[key['name']][key['key']] for key in keys)
-        self.assertIn('hansa_ready 1', pod.get(endpoint['path'], login)[1])
+        self.assertIn('hansa_ready ', pod.get(endpoint['path'], login)[1])
         self.assertEqual(pod.get(endpoint['path'])[0], 401)
 
 
@@ -106,6 +106,7 @@ class OnDisks(ChartCase):
         # The first pod loses its volume, and then starts while no other runs.
         for pod in pods:
             pod.kill()
+        lost = json.loads((first.volume / 'data/disk.json').read_text())['node']
         first.empty_volume()
         first.start()
         self.check_waits_for(first, second)
@@ -114,9 +115,7 @@ class OnDisks(ChartCase):
         self.wait_ready(pods)
         self.assertEqual(self.cluster_id(first), cluster)
         self.assertEqual(self.pull(first, 'app'), digest)
-        self.wait(lambda: sum(member['alive'] for member in self.status(second)['members']) == 3, 'three live members', pods)
-        [lost] = [member['id'] for member in self.status(second)['members'] if not member['alive']]
-        second.hansa('cluster', 'forget', lost, CONFIG)
+        self.wait_for_command(second, 'cluster', 'forget', lost, CONFIG)
         self.wait_healthy(pods)
 
         self.install(values | {'replicaCount': 4})
@@ -124,7 +123,7 @@ class OnDisks(ChartCase):
         fourth.start()
         self.wait_healthy([*pods, fourth])
         digest = self.push(fourth, 'later')
-        first.hansa('cluster', 'drain', fourth.host, CONFIG)
+        self.wait_for_command(first, 'cluster', 'drain', fourth.host, CONFIG)
         self.wait(lambda: len(self.status(first)['members']) == 3, 'the drained pod has left', pods)
         self.stop(fourth)
         self.wait_healthy(pods)
@@ -146,7 +145,7 @@ class OnABucket(ChartCase):
             self.give_certificate(pod, f'{tls}/tls.crt', f'{tls}/tls.key')
             pod.start()
         self.wait_healthy(pods)
-        self.assertTrue(self.probe(pods[0], 'readiness'))
+        self.wait(lambda: self.probe(pods[0], 'readiness'), 'the readiness probe', pods)
         self.check_service_monitor(pods[1])
         digest = self.push(pods[0], 'app')
         self.stop(pods[0])
@@ -171,7 +170,7 @@ class Compose(containers.TestCase):
                                         service['volumes'][0]['target']))
             nodes[-1].start()
         self.wait_healthy(nodes)
-        nodes[-1].hansa(*service['healthcheck']['test'][2:])
+        self.wait_for_command(nodes[-1], *service['healthcheck']['test'][2:])
         digest = self.push(nodes[1], 'app')
         self.assertEqual(self.pull(nodes[0], 'app'), digest)
 

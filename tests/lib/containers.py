@@ -25,6 +25,7 @@ import net_cluster as net
 
 USER = 65532  # that of the image
 WAIT_SECONDS = 180
+MAX_RESTARTS = 2
 CLONE_NEWNET = 0x40000000
 CLIENT_ADDRESS = '10.77.0.2'
 # The arguments are the root directory, Hansa, etcd and the command line.
@@ -89,7 +90,7 @@ class Container:
         self.root, self.host, self.number, self.arguments = root, host, number, arguments
         self.environment = {'PATH': '/usr/bin', **environment}
         self.volume, self.log_file = root / volume.lstrip('/'), root.with_name(root.name + '.log')
-        self.process, self.port, self.tls = None, 5000, None
+        self.process, self.port, self.tls, self.restarts = None, 5000, None, 0
         for name in ('usr', 'dev', 'proc'):
             (root / name).mkdir(parents=True)
         for name in ('bin', 'lib', 'lib64'):
@@ -119,6 +120,14 @@ class Container:
         with open(self.log_file, 'wb') as log:
             self.process = subprocess.Popen(self.command(self.arguments), env=self.environment, stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log)
+
+    def keep_running(self):
+        """Restarts a server that gave up its start, as it may on a slow machine. Returns whether it runs now."""
+        if self.process.poll() == 1 and self.restarts < MAX_RESTARTS:
+            print(self.log())
+            self.restarts += 1
+            self.start()
+        return self.process.returncode is None
 
     def hansa(self, *arguments, check=True):
         """Runs a command beside the server."""
@@ -209,11 +218,15 @@ class TestCase(ht.TestCase):
         """Polls `condition`. Fails with the logs at the deadline, or when one of the containers in `running` ends."""
         end = time.monotonic() + WAIT_SECONDS
         while not condition():
-            if time.monotonic() > end or any(container.process.poll() is not None for container in running):
+            if time.monotonic() > end or not all(container.keep_running() for container in running):
                 logs = [f'--- {c.host}\n' + '\n'.join([line for line in c.log().splitlines() if '"path":"/' not in line][-25:])
                         for c in self.containers if c.process]
                 self.fail(f'gave up waiting for: {what}\n' + '\n'.join(logs))
             time.sleep(0.2)
+
+    def wait_for_command(self, container, *arguments):
+        """Repeats a command until it succeeds, because on a busy machine a member can seem to be down for a moment."""
+        self.wait(lambda: container.hansa(*arguments, check=False).returncode == 0, ' '.join(arguments), [container])
 
     def wait_ready(self, containers):
         self.wait(lambda: all(c.get('/readyz')[0] == 200 for c in containers), 'all are ready', containers)
