@@ -14,34 +14,20 @@
 #include <utility>
 
 #include "admin/account_verbs.h"
+#include "admin/backup_verbs.h"
 #include "admin/sync_verbs.h"
 #include "io/wait.h"
 
 namespace hansa::admin {
 namespace {
 
-constexpr int backlog = 4;
+constexpr int backlog = 16;
 constexpr std::size_t max_command_bytes = std::size_t{128} * 1024;       // Enough for an upload of certificates.
 constexpr std::size_t max_detail_bytes = std::size_t{16} * 1024 * 1024;  // Per response.
 constexpr io::Duration progress_interval = std::chrono::milliseconds(500);
 constexpr io::Duration starting_poll_interval = std::chrono::milliseconds(50);
 constexpr std::string_view starting_prefix = "starting ";
 constexpr timeval socket_timeout{.tv_sec = 5, .tv_usec = 0};  // For one read or write.
-
-class Descriptor {
- public:
-  explicit Descriptor(int fd) : fd_(fd) {}
-  ~Descriptor() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-  Descriptor(Descriptor&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Descriptor& operator=(Descriptor&&) = delete;
-  int get() const { return fd_; }
-  int release() { return std::exchange(fd_, -1); }
-
- private:
-  int fd_;
-};
 
 // sun_path is short, so the address refers to the directory through a descriptor. This supports paths of any length.
 struct Address {
@@ -253,6 +239,9 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
   set_timeouts(socket.get());
   auto read = [fd = socket.get()] { return read_command(fd); };
   const std::string command = co_await io::blocking(io::Pool::metadata, std::move(read));
+  if (command.starts_with(read_verb)) {
+    co_return co_await answer_read(socket.get(), command.substr(read_verb.size()), *services.backup_source);
+  }
   std::string answer = "error unknown command \"" + command + "\"\n";
   if (command == "scrub" || command.starts_with(scrub_prefix)) {
     answer =
@@ -291,14 +280,13 @@ io::Task<void> answer_while_starting(const AdminSocket& socket, std::function<st
   }
 }
 
-Result<void> send_command(const std::string& root, std::string_view command,
-                          const std::function<void(std::string_view)>& line) {
+Result<Descriptor> open_request(const std::string& root, std::string_view command) {
   if (::access(root.c_str(), F_OK) != 0 && errno == ENOENT) {
     return make_error(ErrorCode::not_found, "no server is running on " + root +
                                                 ", which does not exist; pass the server's configuration file");
   }
   HANSA_TRY(const Address address, address_in(root));
-  const Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  Descriptor socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (socket.get() < 0) return errno_error(errno, "socket");
   if (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address.socket), sizeof address.socket) != 0) {
     const bool absent = errno == ENOENT || errno == ECONNREFUSED;
@@ -306,6 +294,12 @@ Result<void> send_command(const std::string& root, std::string_view command,
     return errno_error(errno, root + "/" + std::string(socket_name));
   }
   send_all(socket.get(), std::string(command) + "\n");
+  return socket;
+}
+
+Result<void> send_command(const std::string& root, std::string_view command,
+                          const std::function<void(std::string_view)>& line) {
+  HANSA_TRY(const Descriptor socket, open_request(root, command));
   std::string rest;
   std::array<char, 4096> buffer{};
   while (true) {

@@ -4,7 +4,7 @@
 // The client sends one request line:
 //   scrub [BYTES_PER_SECOND]
 //   gc run | gc dry-run | gc undo [REPOSITORY]
-//   backup DIRECTORY
+//   read REQUEST             see backup_verbs.h
 //   cluster VERB [ARGUMENT]
 //   sync status | sync run [TARGET]
 //   auth REQUEST             see account_verbs.h
@@ -33,7 +33,9 @@
 #include <memory>
 #include <string>
 
+#include "admin/descriptor.h"
 #include "admin/verbs.h"
+#include "backup/source.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "io/scope.h"
@@ -71,6 +73,7 @@ struct AdminServices {
   // Handles "cluster VERB ARGUMENT" and returns one line of text.
   std::function<io::Task<Result<std::string>>(std::string verb, std::string argument)> cluster;
   Verbs verbs = {};
+  std::unique_ptr<backup::Source> backup_source = nullptr;  // Required.
 };
 
 // Handles the request on `connection` and closes it.
@@ -78,6 +81,10 @@ io::Task<void> serve_connection(int connection, AdminServices& services);
 
 // Answers every request on `socket` with "starting" and the result of `explain`, until the task is cancelled.
 io::Task<void> answer_while_starting(const AdminSocket& socket, std::function<std::string()> explain);
+
+// Sends `command` to the server that runs on `root`, and returns the connection. Fails with ErrorCode::not_found if no
+// server is running.
+Result<Descriptor> open_request(const std::string& root, std::string_view command);
 
 // Sends `command` to the server that runs on `root` and calls `line` for each response line. Fails with
 // ErrorCode::not_found if no server is running, and with ErrorCode::unavailable if it is still starting.

@@ -1,6 +1,8 @@
-// `hansa backup` asks the running server to write a point-in-time backup to a new directory.
+// `hansa backup` adds a generation to a directory or a bucket, and lists, verifies and prunes the generations.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 
 namespace CLI {
@@ -11,8 +13,13 @@ namespace hansa::cli {
 
 struct BackupArguments {
   CLI::App* command = nullptr;
-  std::string directory;
+  std::string destination;
   std::string config;
+  std::size_t keep = 0;          // 0 keeps all generations.
+  std::uint64_t generation = 0;  // 0 selects the newest.
+  bool list = false;
+  bool verify = false;
+  bool prune = false;
 };
 
 void add_backup_command(CLI::App& app, BackupArguments& arguments);

@@ -350,8 +350,8 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.may_stop = add("may-stop", "Check whether a member can be stopped safely now", may_stop_help);
   out.token = add("token", "Print a join URL that is valid for one day", token_help);
   out.clear_alarm = add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
-  out.backup = add("backup", "Write a backup of the cluster's metadata to a file", cluster_backup_help);
-  out.restore = add("restore", "Create a new cluster on this machine from a metadata backup", restore_help);
+  out.backup = add("backup", "Write a snapshot of etcd, without blobs, to a file", cluster_backup_help);
+  out.restore = add("restore", "Create a new cluster on this machine from a snapshot of etcd", restore_help);
   out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
   out.checkpoint = add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
   out.raise_format =

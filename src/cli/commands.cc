@@ -22,6 +22,7 @@
 #include "cli/prepare_process.h"
 #include "cli/remove_originals.h"
 #include "cli/scan_command.h"
+#include "cli/restore_command.h"
 #include "cli/sync_command.h"
 #include "cli/trust_command.h"
 #include "config/check.h"
@@ -396,13 +397,13 @@ int import_command(const ImportArguments& arguments) {
 
 // Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
 std::optional<std::string> unknown_command(int argc, char** argv) {
-  const std::vector<std::string> known{"serve",  "verify",  "schema",  "scrub",   "gc",          "backup",
+  const std::vector<std::string> known{"serve",  "verify",  "schema",  "scrub",   "gc",          "backup", "restore",
                                        "import", "version", "cluster", "mirrors", "healthcheck", "ready",
                                        "sync",   "auth",    "trust",   "scan"};
   if (argc < 2 || argv[1][0] == '-' || std::ranges::find(known, argv[1]) != known.end()) return std::nullopt;
   const std::string near = config::nearest(argv[1], known);
   const std::string hint = near.empty() ? "the commands are serve, verify, healthcheck, schema, scrub, gc, backup, "
-                                          "import, sync, auth, scan, trust, version, cluster and mirrors"
+                                          "restore, import, sync, auth, scan, trust, version, cluster and mirrors"
                                         : "did you mean \"" + near + "\"?";
   return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
 }
@@ -457,6 +458,7 @@ int run_command_line(int argc, char** argv) {
   ScanArguments scan;
   TrustArguments trust;
   BackupArguments backup;
+  RestoreArguments restore;
   HealthcheckArguments healthcheck;
   bool show_version = false;
   app.add_flag("-v,--version", show_version, "Print the version");
@@ -478,6 +480,7 @@ int run_command_line(int argc, char** argv) {
   add_scan_command(app, scan);
   add_trust_command(app, trust);
   add_backup_command(app, backup);
+  add_restore_command(app, restore);
   auto* version_command = app.add_subcommand("version", "Print the version")->footer("");
   auto* import = add_import_command(app, arguments);
   auto* cluster_command = add_cluster_commands(app, cluster);
@@ -503,6 +506,7 @@ int run_command_line(int argc, char** argv) {
   if (scan.command->parsed()) return run_scan_command(scan);
   if (trust.command->parsed()) return run_trust_command(trust);
   if (backup.command->parsed()) return run_backup_command(backup);
+  if (restore.command->parsed()) return run_restore_command(restore);
   if (import->parsed()) return import_command(arguments);
   if (schema_command->parsed()) std::printf("%s", config::print_json_schema().c_str());
   if (version_command->parsed() || show_version) {

@@ -68,11 +68,28 @@ inline constexpr const char* gc_help = R"(Examples:
   hansa gc --undo --repository team/app config.json)";
 
 inline constexpr const char* backup_help =
-    R"(The backup contains a snapshot of the metadata and hard links to the blobs.
-Copy it to another machine, then delete it. In a cluster, use `hansa cluster backup`.
+    R"(Adds a generation with the metadata and blobs of one point in time, and copies only the blobs that
+DESTINATION lacks. The registry keeps serving. In a cluster on disks, run this on any one member.
+A backup contains private images and the records of API keys, so keep it private.
 
-Example:
-  hansa backup /data/backup config.json)";
+DESTINATION is a directory, a URL (s3://, gs://, azure://) whose query sets keys of storageDriver,
+or a configuration file with storage.storageDriver.
+
+Examples:
+  hansa backup /mnt/backup config.json
+  hansa backup --keep 14 's3://backups/registry?region=eu-central-1' config.json
+  hansa backup --list /mnt/backup
+  hansa backup --verify /mnt/backup
+  hansa backup --prune --keep 7 /mnt/backup)";
+
+inline constexpr const char* backup_restore_help =
+    R"(Verifies the backup, and then writes it into the registry of CONFIG, which must be empty and stopped.
+That may be another kind of deployment than the one that was backed up. In a cluster, run this on one
+machine and follow the printed instructions. After an interruption, run it again.
+
+Examples:
+  hansa restore /mnt/backup config.json
+  hansa restore --generation 12 's3://backups/registry?region=eu-central-1' config.json)";
 
 inline constexpr const char* import_help =
     R"(Stop both the source and the destination registry first. Blobs are verified and hard-linked,
@@ -167,7 +184,7 @@ Example:
   hansa cluster clear-alarm config.json)";
 
 inline constexpr const char* cluster_backup_help =
-    R"(The server writes FILE and FILE.json. The backup does not contain blobs; copy them separately.
+    R"(The server writes FILE and FILE.json. They contain no blobs; `hansa backup` backs up everything.
 
 Example:
   hansa cluster backup /backup/metadata.db config.json)";
@@ -175,6 +192,7 @@ Example:
 inline constexpr const char* restore_help =
     R"(Run this on one machine while its server is stopped, then follow the printed instructions.
 The backup contains only metadata, so the blobs must come from the members' disks or from a copy.
+For a backup that `hansa backup` wrote, use `hansa restore`.
 
 On a bucket, stop all nodes and name a checkpoint. The commit log continues from that checkpoint
 and from the entries that still follow it.

@@ -85,6 +85,11 @@ Result<void> OfflineNode::start() {
   return {};
 }
 
+Result<void> OfflineNode::start_for_restore() {
+  options_.restoring = true;
+  return start();
+}
+
 Result<std::string> OfflineNode::run_operation(std::string verb) {
   return wait_for_result(executor(), node_->cluster_operation(std::move(verb), {}));
 }

@@ -24,6 +24,10 @@ class OfflineNode {
   OfflineNode& operator=(const OfflineNode&) = delete;
 
   Result<void> start();
+  Result<void> start_for_restore();  // See node::Options::restoring.
+  // These three can be used without a start.
+  const node::Ports& ports() const { return ports_; }
+  io::asio::EventLoops& loops() { return loops_; }
   io::Executor& executor() { return loops_.executor(0); }
   node::Node& node() { return *node_; }
   // Returns the directory that the node has locked.

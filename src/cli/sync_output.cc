@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdio>
 
+#include "cli/quantities.h"
 #include "config/units.h"
 
 namespace hansa::cli {
@@ -15,25 +16,10 @@ using SyncRow = std::vector<std::string>;
 
 constexpr std::size_t sync_bar_width = 24;
 
-std::string sync_size(std::uint64_t bytes) {
-  if (bytes < 1024) return std::to_string(bytes) + " B";
-  constexpr std::array units{"KiB", "MiB", "GiB", "TiB"};
-  double value = static_cast<double>(bytes) / 1024;
-  std::size_t unit = 0;
-  for (; value >= 1024 && unit + 1 < units.size(); ++unit) value /= 1024;
-  std::array<char, 32> text{};
-  std::snprintf(text.data(), text.size(), "%.1f %s", value, units[unit]);
-  return text.data();
-}
-
 // Rounds down to seconds or, from an hour on, to minutes.
 std::string sync_span(std::int64_t ms) {
   const std::chrono::seconds span(std::max<std::int64_t>(ms / 1000, 1));
   return config::format_duration(span < std::chrono::hours(1) ? span : span - span % std::chrono::minutes(1));
-}
-
-std::string sync_count(std::uint64_t count, const char* one, const char* several) {
-  return std::to_string(count) + " " + (count == 1 ? one : several);
 }
 
 SyncRow sync_row(const UpstreamStatus& upstream, std::int64_t now_ms) {
@@ -44,8 +30,8 @@ SyncRow sync_row(const UpstreamStatus& upstream, std::int64_t now_ms) {
             config::format_duration(std::chrono::milliseconds(upstream.poll_interval_ms));
     next = upstream.running ? "running" : "in " + sync_span(upstream.next_ms - now_ms);
   }
-  std::string size = (upstream.usage.partial ? ">" : "") + sync_size(upstream.usage.bytes);
-  if (upstream.usage.limit != 0) size += " of " + sync_size(upstream.usage.limit);
+  std::string size = (upstream.usage.partial ? ">" : "") + format_size(upstream.usage.bytes);
+  if (upstream.usage.limit != 0) size += " of " + format_size(upstream.usage.limit);
   SyncRow row{upstream.name, mode.empty() ? "off" : mode, size, next, "-", "-", "-", "-", "-"};
   if (!upstream.last) return row;
   const mirror::periodic::Tally& tally = upstream.last->tally;
@@ -60,14 +46,14 @@ std::string sync_problems(const UpstreamStatus& upstream) {
   std::string text;
   const auto add = [&](const auto& round, const char* which) {
     if (!round || round->tally.failed == 0) return;
-    text += "\n" + upstream.name + ": " + sync_count(round->tally.failed, "failure", "failures") + " in the " + which +
-            " round\n";
+    text += "\n" + upstream.name + ": " + format_count(round->tally.failed, "failure", "failures") + " in the " +
+            which + " round\n";
     for (const std::string& error : round->tally.errors) text += "  " + error + "\n";
   };
   add(upstream.last, "last");
   add(upstream.running, "running");
   if (!upstream.usage.limit_can_be_met()) {
-    text += "\n" + upstream.name + ": the size limit cannot be met, because " + sync_size(upstream.usage.kept_bytes) +
+    text += "\n" + upstream.name + ": the size limit cannot be met, because " + format_size(upstream.usage.kept_bytes) +
             " are selected by periodic sync or were also pushed; raise maxSize or sync less\n";
   }
   return text;
@@ -96,7 +82,8 @@ std::string format_sync_progress(const mirror::periodic::RunProgress& progress) 
   std::string percent = std::to_string(static_cast<int>(std::clamp(progress.fraction, 0.0, 1.0) * 100)) + "%";
   percent.insert(0, 4 - percent.size(), ' ');
   const std::string current = progress.current.empty() ? "" : "  " + progress.current;
-  return percent + "  " + sync_count(progress.tags, "tag", "tags") + "  " + sync_size(progress.fetched_bytes) + current;
+  return percent + "  " + format_count(progress.tags, "tag", "tags") + "  " + format_size(progress.fetched_bytes) +
+         current;
 }
 
 std::string format_sync_bar(const mirror::periodic::RunProgress& progress, std::size_t columns) {
@@ -106,9 +93,10 @@ std::string format_sync_bar(const mirror::periodic::RunProgress& progress, std::
 }
 
 std::string format_sync_summary(const mirror::periodic::Tally& tally) {
-  return sync_count(tally.repositories, "repository", "repositories") + ": " + sync_count(tally.copied, "tag", "tags") +
-         " copied (" + sync_size(tally.fetched_bytes) + "), " + std::to_string(tally.unchanged) + " unchanged, " +
-         std::to_string(tally.skipped) + " skipped, " + std::to_string(tally.failed) + " failed";
+  return format_count(tally.repositories, "repository", "repositories") + ": " +
+         format_count(tally.copied, "tag", "tags") + " copied (" + format_size(tally.fetched_bytes) + "), " +
+         std::to_string(tally.unchanged) + " unchanged, " + std::to_string(tally.skipped) + " skipped, " +
+         std::to_string(tally.failed) + " failed";
 }
 
 }  // namespace hansa::cli

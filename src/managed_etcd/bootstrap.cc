@@ -1,10 +1,12 @@
 #include "managed_etcd/bootstrap.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "catalog/records/backup_records.h"
 #include "catalog/records/records.h"
 #include "meta/etcd/rules.h"
 
@@ -28,7 +30,7 @@ Result<std::string> migrated_value(const meta::KeyValue& record) {
   }
   if (kind == manifest) {
     HANSA_TRY(auto image, catalog::decode_manifest(record.value));
-    if (image.pushed_mod == 0) return record.value;
+    if (image.pushed_mod <= catalog::restored_revision) return record.value;
     image.pushed_mod = 0;
     return catalog::encode(image);
   }
@@ -39,6 +41,7 @@ Result<std::string> migrated_value(const meta::KeyValue& record) {
   }
   if (kind == catalog::KeyKind::tag || record.key.starts_with(expired_prefix)) {
     HANSA_TRY(auto tag, catalog::decode_tag(record.value));
+    if (tag.pushed_mod == catalog::restored_revision) return record.value;
     // If an expired tag is restored, it must rank as older than the tags that never expired.
     tag.pushed_mod = kind == catalog::KeyKind::tag ? 0 : 1;
     return catalog::encode(tag);
@@ -50,6 +53,9 @@ class RecordCopier {
  public:
   RecordCopier(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix)
       : from_(from), to_(to), prefix_(std::move(prefix)) {}
+  // Writes the RestoreRecord, which all later batches compare, and removes all other records.
+  io::Task<Result<void>> begin_restore(std::string record);
+  io::Task<Result<void>> end_restore();
   io::Task<Result<void>> copy_all_except_tags();
   io::Task<Result<void>> tags();
   std::uint64_t copied() const { return copied_; }
@@ -66,6 +72,7 @@ class RecordCopier {
     std::size_t copied = 0;
   };
   Result<std::vector<VisibleTag>> next_tags(std::optional<std::string>& after);
+  io::Task<Result<meta::Revision>> commit(meta::Commit batch);
   io::Task<Result<void>> put(std::vector<meta::Put> records);
   io::Task<Result<void>> put_tags(std::vector<std::string> keys);
   io::Task<Result<void>> put_interleaved(std::vector<RepositoryTags> group);
@@ -75,17 +82,53 @@ class RecordCopier {
   meta::etcd::Channel& to_;
   const std::string prefix_;
   std::uint64_t copied_ = 0;
+  std::uint64_t batches_ = 0;
+  meta::Revision restore_mod_ = 0;
 };
+
+// REQUIRES: the batch compares each key that it deletes, other than the RestoreRecord.
+io::Task<Result<meta::Revision>> RecordCopier::commit(meta::Commit batch) {
+  batch.operation = "take-over-" + std::to_string(batches_++);
+  if (restore_mod_ != 0) batch.compares.push_back({.key = std::string(catalog::restore_key), .equals = restore_mod_});
+  const auto request = meta::etcd::to_transaction(batch, prefix_, nullptr);
+  HANSA_CO_TRY(const auto reply, co_await to_.txn(request, batch_deadline));
+  if (!reply.succeeded) co_return make_error(ErrorCode::conflict, "another program writes to etcd under " + prefix_);
+  co_return reply.header.revision;
+}
 
 io::Task<Result<void>> RecordCopier::put(std::vector<meta::Put> records) {
   if (records.empty()) co_return Result<void>{};
-  const std::size_t count = records.size();
-  const meta::Commit batch{
-      .operation = "take-over-" + std::to_string(copied_), .compares = {}, .puts = std::move(records), .deletes = {}};
-  const auto request = meta::etcd::to_transaction(batch, prefix_, nullptr);
-  HANSA_CO_TRY(const auto reply, co_await to_.txn(request, batch_deadline));
-  if (!reply.succeeded) co_return make_error(ErrorCode::internal, "etcd rejected a batch of copied records");
-  copied_ += count;
+  meta::Commit batch;
+  copied_ += records.size();
+  batch.puts = std::move(records);
+  HANSA_CO_CHECK(co_await commit(std::move(batch)));
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> RecordCopier::begin_restore(std::string record) {
+  meta::Commit first;
+  first.puts.push_back({.key = std::string(catalog::restore_key), .value = std::move(record)});
+  HANSA_CO_TRY(restore_mod_, co_await commit(std::move(first)));
+  const meta::etcd::RangeRequest next{
+      .key = prefix_, .end = meta::etcd::prefix_end(prefix_), .limit = batch_records, .keys_only = true};
+  while (true) {
+    HANSA_CO_TRY(const auto page, co_await to_.range(next, batch_deadline));
+    meta::Commit removal;
+    for (const meta::KeyValue& found : page.values) {
+      const std::string key = found.key.substr(prefix_.size());
+      if (key == meta::head_key || key == catalog::restore_key) continue;
+      removal.compares.push_back({.key = key, .equals = found.mod});
+      removal.deletes.push_back(key);
+    }
+    if (removal.deletes.empty()) co_return Result<void>{};
+    HANSA_CO_CHECK(co_await commit(std::move(removal)));
+  }
+}
+
+io::Task<Result<void>> RecordCopier::end_restore() {
+  meta::Commit last;
+  last.deletes.emplace_back(catalog::restore_key);
+  HANSA_CO_CHECK(co_await commit(std::move(last)));
   co_return Result<void>{};
 }
 
@@ -104,7 +147,8 @@ io::Task<Result<void>> RecordCopier::copy_all_except_tags() {
       if (!batch.empty() && bytes + record.value.size() > batch_bytes) break;
       after = record.key;
       const bool is_tag = record.key.starts_with(tag_prefix);
-      if (is_tag || record.key == meta::head_key || meta::etcd::is_leased_key(record.key)) continue;
+      if (is_tag || record.key == meta::head_key || record.key == catalog::restore_key) continue;
+      if (meta::etcd::is_leased_key(record.key)) continue;
       HANSA_CO_TRY(auto value, migrated_value(record));
       bytes += record.key.size() + value.size();
       batch.push_back({.key = record.key, .value = std::move(value), .lease = 0});
@@ -141,7 +185,12 @@ io::Task<Result<void>> RecordCopier::tags() {
   std::vector<RepositoryTags> group;
   while (after) {
     HANSA_CO_TRY(auto page, next_tags(after));
+    std::vector<std::string> ranked;  // A restore has given them a rank, so they need no revisions of their own.
     for (VisibleTag& tag : page) {
+      if (tag.pushed == catalog::restored_revision) {
+        ranked.push_back(std::move(tag.key));
+        continue;
+      }
       const std::string_view repository = catalog::split_key(tag.key).repository;
       if (group.empty() || group.back().repository != repository) {
         if (group.size() == batch_records) HANSA_CO_CHECK(co_await put_interleaved(std::exchange(group, {})));
@@ -149,6 +198,7 @@ io::Task<Result<void>> RecordCopier::tags() {
       }
       group.back().tags.push_back(std::move(tag));
     }
+    HANSA_CO_CHECK(co_await put_tags(std::move(ranked)));
   }
   co_return co_await put_interleaved(std::move(group));
 }
@@ -188,17 +238,36 @@ io::Task<Result<void>> RecordCopier::put_tags(std::vector<std::string> keys) {
   co_return co_await put(std::move(batch));
 }
 
+// Returns null if `from` is not the result of a restore.
+Result<std::unique_ptr<meta::KeyValue>> complete_restore_of(meta::MetadataStore& from) {
+  HANSA_TRY(const auto view, from.snapshot());
+  HANSA_TRY(auto stored, view->get(catalog::restore_key));
+  if (stored == nullptr) return stored;
+  HANSA_TRY(const auto restore, catalog::decode_restore(stored->value));
+  if (!restore.complete) return catalog::unfinished_restore();
+  return stored;
+}
+
 }  // namespace
 
-io::Task<Result<std::uint64_t>> copy_records(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix) {
-  meta::etcd::RangeRequest any{.key = prefix, .end = meta::etcd::prefix_end(prefix), .limit = 1};
+io::Task<Result<void>> check_copy_target(meta::etcd::Channel& to, std::string prefix) {
+  const meta::etcd::RangeRequest any{.key = prefix, .end = meta::etcd::prefix_end(prefix), .limit = 1};
   HANSA_CO_TRY(const auto existing, co_await to.range(any, batch_deadline));
-  if (existing.count > 0) {
-    co_return make_error(ErrorCode::exists, "etcd already holds another registry's records under " + prefix);
-  }
+  if (existing.count == 0) co_return Result<void>{};
+  const meta::etcd::RangeRequest restore{.key = prefix + std::string(catalog::restore_key), .end = {}};
+  HANSA_CO_TRY(const auto unfinished, co_await to.range(restore, batch_deadline));
+  if (unfinished.count > 0) co_return Result<void>{};
+  co_return make_error(ErrorCode::exists, "etcd already holds another registry's records under " + prefix);
+}
+
+io::Task<Result<std::uint64_t>> copy_records(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix) {
+  HANSA_CO_TRY(const auto restore, complete_restore_of(from));
+  HANSA_CO_CHECK(co_await check_copy_target(to, prefix));
   RecordCopier copy(from, to, std::move(prefix));
+  if (restore) HANSA_CO_CHECK(co_await copy.begin_restore(restore->value));
   HANSA_CO_CHECK(co_await copy.copy_all_except_tags());
   HANSA_CO_CHECK(co_await copy.tags());
+  if (restore) HANSA_CO_CHECK(co_await copy.end_restore());
   co_return copy.copied();
 }
 

@@ -23,8 +23,13 @@ inline constexpr std::size_t ranked_tags = 1000;
 //  - Tags of a deleted manifest that was later pushed again, leased keys and the old `head` are not copied.
 //  - The history of the GC clock is cleared, because it refers to revisions of the old store. All content then appears
 //    recent, which is safe.
+//  - If `from` is a complete restore, its catalog::RestoreRecord is in etcd until the last batch, so that no member
+//    starts on a part of the records. An incomplete restore is refused.
 //
-// Fails with ErrorCode::exists if etcd already has records under `prefix`.
+// Fails like check_copy_target(), and replaces the records of an unfinished restore.
 io::Task<Result<std::uint64_t>> copy_records(meta::MetadataStore& from, meta::etcd::Channel& to, std::string prefix);
+
+// Fails with ErrorCode::exists if etcd has records under `prefix`, unless they are those of an unfinished restore.
+io::Task<Result<void>> check_copy_target(meta::etcd::Channel& to, std::string prefix);
 
 }  // namespace hansa::managed_etcd

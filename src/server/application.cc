@@ -15,6 +15,7 @@
 #include "api/api.h"
 #include "api/cluster_operations.h"
 #include "api/distribution/distribution.h"
+#include "backup/source.h"
 #include "base/version.h"
 #include "config/units.h"
 #include "importer/import.h"
@@ -374,6 +375,7 @@ Result<void> Application::open_admin_socket() {
                              return cluster_command(std::move(verb), std::move(argument));
                            }});
   admin_services_->verbs = extensions_->admin_verbs();
+  admin_services_->backup_source = backup::make_node_source(*node_, *disk_, *random_, directory_);
   auto control = admin::AdminSocket::open(directory_);
   if (!control) {  // Some file systems do not support Unix sockets.
     log_.error("failed to open the admin socket; hansa scrub, gc, backup and cluster cannot reach this server",

@@ -11,10 +11,8 @@
 #include "io/http_retry.h"
 #include "meta/dynamodb/table_log.h"
 #include "meta/log/bucket_log.h"
-#include "object_store/azure/azure_store.h"
-#include "object_store/gcs/gcs_store.h"
-#include "object_store/s3/s3_store.h"
 #include "server/cluster_settings.h"
+#include "server/object_stores.h"
 #include "server/system_ports.h"
 
 namespace hansa::server {
@@ -37,17 +35,6 @@ node::MetadataLocation metadata_location(const config::Config& config) {
   if (config.cluster.etcd) return {.kind = "etcd", .name = config.cluster.etcd->prefix};
   if (config.storage.dynamodb) return {.kind = "dynamodb", .name = config.storage.dynamodb->log_table};
   return {};
-}
-
-Result<std::unique_ptr<object_store::ObjectStore>> open_driver(object_store::DriverPorts ports,
-                                                               const object_store::Settings& settings) {
-  if (std::holds_alternative<object_store::GcsSettings>(settings.driver)) {
-    return object_store::gcs::open(std::move(ports), settings);
-  }
-  if (std::holds_alternative<object_store::AzureSettings>(settings.driver)) {
-    return object_store::azure::open(std::move(ports), settings);
-  }
-  return object_store::s3::open(std::move(ports), settings);
 }
 
 std::string endpoint_setting(const object_store::Settings& settings) {
@@ -106,7 +93,7 @@ object_store::DriverPorts BucketConnection::driver_ports() const {
 Result<void> BucketConnection::open_drivers() {
   http_ = http::curl::make_client(ports_.loops);
   for (const auto& [name, store] : stores_of(config_)) {
-    HANSA_TRY(auto driver, open_driver(driver_ports(), *store->bucket));
+    HANSA_TRY(auto driver, open_object_store(driver_ports(), *store->bucket));
     stores_[name] = std::make_unique<object_store::CountingStore>(std::move(driver), ports_.clock);
   }
   return {};

@@ -98,6 +98,8 @@ Result<std::uint64_t> migrate_records(const CreationPorts& ports, const config::
   return copied;
 }
 
+}  // namespace
+
 Result<void> rename_database(io::Disk& disk, const std::string& root) {
   for (const char* end : {"-wal", "-shm", ""}) {
     const std::string path = root + "/hansa.db" + end;
@@ -106,8 +108,6 @@ Result<void> rename_database(io::Disk& disk, const std::string& root) {
   }
   return disk.sync_directory(root);
 }
-
-}  // namespace
 
 Result<CreatedCluster> create_cluster(const CreationPorts& ports, const config::Config& config,
                                       const node::Identity& identity) {

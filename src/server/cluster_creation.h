@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "base/log.h"
 #include "config/config.h"
@@ -35,5 +36,8 @@ struct CreatedCluster {
 // Blocks. REQUIRES: the data directory is locked, and the machine is in no cluster.
 Result<CreatedCluster> create_cluster(const CreationPorts& ports, const config::Config& config,
                                       const node::Identity& identity);
+
+// Moves hansa.db aside once its records are in etcd.
+Result<void> rename_database(io::Disk& disk, const std::string& root);
 
 }  // namespace hansa::server

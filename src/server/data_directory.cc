@@ -7,6 +7,7 @@
 #include <array>
 #include <filesystem>
 
+#include "catalog/records/backup_records.h"
 #include "importer/import.h"
 #include "io/asio/user_name.h"
 #include "meta/sqlite/store.h"
@@ -68,10 +69,11 @@ Result<void> check_data_directory(const config::Config& config) {
   }
   for (const char* name : disk_registry_files) {
     if (!fs::exists(fs::path(root) / name, ignored)) continue;
-    return make_error(ErrorCode::exists, Subject::file,
-                      root + " holds a registry on local storage (" + name +
-                          "), whose images would not be served with storage.storageDriver. Give the node on the " +
-                          "bucket another storage.rootDirectory, and copy the images to it (skopeo sync)");
+    return make_error(
+        ErrorCode::exists, Subject::file,
+        root + " holds a registry on local storage (" + name +
+            "), whose images would not be served with storage.storageDriver. Give the node on the " +
+            "bucket another storage.rootDirectory, and move the images with hansa backup and hansa restore");
   }
   return {};
 }
@@ -120,7 +122,9 @@ Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log
   {
     HANSA_TRY(const auto view, store->snapshot());
     HANSA_TRY(const auto repositories, view->range("repo/", "", 1));
-    has_images = !repositories.empty();
+    // The database of a restore is only a copy, and may be left over after its records have reached etcd.
+    HANSA_TRY(const auto restore, view->get(catalog::restore_key));
+    has_images = !repositories.empty() && restore == nullptr;
   }
   store->close();
   if (!has_images) return {};

@@ -167,6 +167,8 @@ class Fixture {
     start();
   }
 
+  Options& options() { return options_; }  // Those of the next start.
+
   void run_for(io::Duration duration) { world.run_for(duration); }
   // Runs until `n` more GC ticks have begun.
   void ticks(int n) { run_for(tick * n + std::chrono::milliseconds(20 * n)); }

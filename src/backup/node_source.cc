@@ -1,0 +1,112 @@
+#include <atomic>
+#include <optional>
+#include <utility>
+
+#include "backup/snapshot_writer.h"
+#include "backup/source.h"
+#include "catalog/records/backup_records.h"
+#include "io/buffered_source.h"
+#include "io/wait.h"
+#include "jobs/task_leader.h"
+#include "node/components.h"
+#include "node/node.h"
+
+namespace hansa::backup {
+namespace {
+
+constexpr std::size_t snapshot_id_bytes = 8;
+
+// Yields the Contents and then the file, and owns the task that pauses the sweep of blobs.
+class SnapshotStream final : public io::ByteSource {
+ public:
+  SnapshotStream(std::unique_ptr<jobs::TaskLeader> task, const Contents& contents, std::unique_ptr<io::File> file)
+      : task_(std::move(task)), head_(std::in_place, encode_entry(contents)), file_(std::move(file)) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    if (head_) {
+      HANSA_CO_TRY(const std::size_t got, co_await head_->read(out));
+      if (got != 0) co_return got;
+      head_.reset();
+    }
+    co_return co_await file_.read(out);
+  }
+
+ private:
+  std::unique_ptr<jobs::TaskLeader> task_;
+  std::optional<io::BufferedSource> head_;
+  FileStream file_;
+};
+
+class PlaneStream final : public io::ByteSource {
+ public:
+  explicit PlaneStream(std::shared_ptr<blob::BlobReader> reader) : reader_(std::move(reader)) {}
+
+  io::Task<Result<std::size_t>> read(Bytes out) override {
+    if (offset_ >= reader_->size()) co_return std::size_t{0};
+    HANSA_CO_TRY(const std::size_t got, co_await reader_->read(offset_, out));
+    offset_ += got;
+    co_return got;
+  }
+
+ private:
+  std::shared_ptr<blob::BlobReader> reader_;
+  std::uint64_t offset_ = 0;
+};
+
+class NodeSource final : public Source {
+ public:
+  NodeSource(node::Node& node, io::Disk& disk, io::Random& random, std::string directory)
+      : node_(node), disk_(disk), random_(random), directory_(std::move(directory)) {}
+
+  io::Task<Result<Stream>> open_snapshot() override {
+    const std::string id = random_.hex(snapshot_id_bytes);
+    auto task = std::make_unique<jobs::TaskLeader>(node_.metadata(), node_.catalog(),
+                                                   std::string(catalog::backup_task_prefix) + id);
+    // A store that refuses writes can still be backed up, because the caller notices a blob that has been swept.
+    const auto held = co_await task->hold();
+    if (!held && held.error().code == ErrorCode::cancelled) co_return held.error();
+    HANSA_CO_CHECK(co_await node_.catalog().barrier());
+    std::unique_ptr<io::File> file;
+    HANSA_CO_TRY(const Contents contents, co_await buffer_snapshot(directory_ + "/backup-" + id, file));
+    co_return Stream(std::make_shared<SnapshotStream>(std::move(task), contents, std::move(file)));
+  }
+
+  io::Task<Result<Stream>> open_blob(BlobEntry blob) override {
+    if (blob.size == 0) co_return Stream(std::make_shared<io::BufferedSource>(std::string()));
+    const registry::BlobRead whole{
+        .repository = blob.repository, .digest = blob.digest, .size = blob.size, .length = blob.size};
+    HANSA_CO_TRY(auto reader, co_await node_.components().plane.open_range(whole));
+    co_return Stream(std::make_shared<PlaneStream>(std::move(reader)));
+  }
+
+ private:
+  // The file lets the read transaction end long before the reader has copied all blobs (T7).
+  io::Task<Result<Contents>> buffer_snapshot(std::string path, std::unique_ptr<io::File>& file) {
+    std::atomic<bool> cancelled = false;
+    const auto write = [&]() -> Result<Contents> {
+      HANSA_TRY(file, disk_.open(path, io::OpenMode::create_private));
+      HANSA_CHECK(disk_.remove(path));
+      HANSA_TRY(auto view, node_.catalog().snapshot());
+      return write_snapshot(view, *file, cancelled);
+    };
+    io::TaskContext& context = co_await io::current_context();
+    auto written = io::wait_for<Result<Contents>>([&](io::Completion<Result<Contents>> done) -> io::Work {
+      context.executor().run_blocking(io::Pool::maintenance, [&write, done] { done.complete(write()); });
+      return [&cancelled] { cancelled = true; };
+    });
+    co_return co_await written;
+  }
+
+  node::Node& node_;
+  io::Disk& disk_;
+  io::Random& random_;
+  const std::string directory_;
+};
+
+}  // namespace
+
+std::unique_ptr<Source> make_node_source(node::Node& node, io::Disk& disk, io::Random& random, std::string directory) {
+  return std::make_unique<NodeSource>(node, disk, random, std::move(directory));
+}
+
+}  // namespace hansa::backup

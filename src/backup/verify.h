@@ -1,0 +1,26 @@
+// Reads a whole generation and checks it against its digests.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "backup/destination.h"
+#include "backup/progress.h"
+
+namespace hansa::backup {
+
+inline constexpr std::size_t max_damaged_blobs = 100'000;
+
+struct VerifiedGeneration {
+  Generation generation;
+  std::map<oci::Digest, std::string> damaged;  // Missing and wrong blobs, each with a line for the operator.
+  std::uint64_t rank_base = 0;                 // See restored_record().
+};
+
+// Fails with ErrorCode::corrupt if the metadata or more than max_damaged_blobs blobs are damaged, and with
+// ErrorCode::unsupported if this version cannot restore the generation. Changes nothing.
+io::Task<Result<VerifiedGeneration>> verify(Destination& destination, Generation generation, ProgressMeter& progress);
+
+}  // namespace hansa::backup
