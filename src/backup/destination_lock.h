@@ -1,8 +1,8 @@
 // DestinationLock keeps a prune from deleting blobs that a running backup relies on. Backups may overlap each other.
 //
-// A command writes locks/<kind>-<id> once, and rewrites locks/<kind>-<id>.beat while it runs. A command that sees a beat stay
-// the same for a minute deletes the lock. Its owner, who may only have been paused, learns of that from check(). So the
-// lock needs neither equal clocks nor conditional writes.
+// A command writes locks/<kind>-<id> once, and rewrites locks/<kind>-<id>.beat while it runs. A command that sees a
+// beat stay the same for a minute deletes the lock. Its owner, which may only have been paused, learns of that from
+// check(). So the lock needs neither equal clocks nor conditional writes.
 //
 // Thread safety: as for Storage.
 #pragma once

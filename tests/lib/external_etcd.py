@@ -70,6 +70,11 @@ class ExternalEtcdCluster(ct.TestCluster):
     node_kind = ExternalEtcdNode
 
     def begin(self):
+        self.start_etcds()
+        self.tool.up(bootstrap=False)
+
+    def start_etcds(self):
+        """Configures the nodes and starts only etcd."""
         self.tool.prepare(self.count, self.extra, self.node_kind)
         ExternalEtcdNode.addresses = [node.url.removeprefix('http://') for node in self.nodes]
         ExternalEtcdNode.endpoints = [node.etcd_url('etcd') for node in self.nodes]
@@ -78,7 +83,6 @@ class ExternalEtcdCluster(ct.TestCluster):
         self.restart_etcds()
         self.wait_leader()
         self.tool.join_url = ''
-        self.tool.up(bootstrap=False)
 
     def restart_etcds(self):
         for node in self.nodes:

@@ -1,4 +1,4 @@
-"""Tests routine operations on a server: metrics, certificate renewal, shutdown under load, scrub and backup."""
+"""Tests routine operations on a server: metrics, certificate renewal, shutdown under load and scrub."""
 import json
 import os
 import pathlib
@@ -6,7 +6,6 @@ import signal
 import socket
 import ssl
 import subprocess
-import threading
 import time
 
 import hansa_testing as ht
@@ -218,41 +217,3 @@ class Operations(ht.TestCase):
         while time.monotonic() < end and list(server.root.rglob(f'*{name}*')):
             time.sleep(0.2)
         self.assertEqual(list(server.root.rglob(f'*{name}*')), [])
-
-    def test_backup_during_pushes_contains_every_earlier_image(self):
-        server = self.server()
-        pushed, stopped = [], threading.Event()
-
-        def push(worker):
-            number = 0
-            while not stopped.is_set():
-                pushed.append((f'w{worker}-{number}', server.push_image('team/app', f'w{worker}-{number}',
-                                                                        seed=worker * 100_000 + number)))
-                number += 1
-
-        workers = [threading.Thread(target=push, args=(worker,)) for worker in range(3)]
-        for worker in workers:
-            worker.start()
-        while len(pushed) < 30:
-            time.sleep(0.01)
-        before = list(pushed)
-        backup = server.root / 'backup'  # inside the data directory, which may be the only directory on its file system
-        done = ht.run(ht.BINARY, 'backup', backup, server.config_file)
-        stopped.set()
-        for worker in workers:
-            worker.join()
-        self.assertIn('blobs', done.stdout)
-        again = subprocess.run([str(ht.BINARY), 'backup', str(backup), str(server.config_file)], capture_output=True,
-                               text=True, timeout=60)
-        self.assertEqual(again.returncode, 1)
-        self.assertIn('already exists', again.stderr)
-        elsewhere = self.directory / 'elsewhere'
-        ht.run('cp', '-a', backup, elsewhere)
-        server.stop()
-        restored = self.server('restored', root=elsewhere)
-        for tag, digest in before:
-            answer = restored.request('GET', f'/v2/team/app/manifests/{tag}')
-            self.assertEqual((answer.status, ht.sha256(answer.body)), (200, digest), tag)
-            for blob in json.loads(answer.body)['layers'] + [json.loads(answer.body)['config']]:
-                body = restored.request('GET', f'/v2/team/app/blobs/{blob["digest"]}').body
-                self.assertEqual(ht.sha256(body), blob['digest'])

@@ -1,0 +1,58 @@
+"""Tests `hansa backup` and `hansa restore` on clusters on their own disks."""
+import base64
+import re
+
+import backup_testing as bk
+import bucket_testing as bt
+import cluster_testing as ct
+import continuous_pushes
+import external_etcd
+from backup_testing import hansa, refusal
+
+
+class Backup(ct.TestCase):
+    def test_backup_under_load_is_restored_on_empty_machines_with_every_acknowledged_image(self):
+        backup = self.directory / 'backup'
+        old = self.cluster('old', ct.DisposableCluster, extra={'storage': bk.FAST_GC})
+        member = old.nodes[2]
+        lacking = old.clients(60.0)[0].push_image('base', 'v1')
+        old.wait(lambda: all(ct.has_blob(node, lacking[1][1]) for node in old.nodes), bk.SECONDS, 'the blob is replicated')
+        (member.data / bk.file_of(lacking[1][1])).unlink()
+        images = bk.back_up_under_load(old, ['team/app', 'other'], backup, member.config) | {('base', 'v1'): lacking}
+        old.stop()
+        self.assertIn('not empty', refusal('restore', backup, member.config))
+
+        new = ct.DisposableCluster(self.directory / 'new')
+        self.addCleanup(new.stop)
+        new.tool.prepare(3)
+        output = hansa('restore', backup, new.nodes[0].config).stdout
+        new.tool.join_url = re.search(r'hansa serve --join (hansa://\S+)', output)[1]
+        new.tool.up()
+        bk.pull_all(new.urls, images)
+        continuous_pushes.wait_full(new)  # No member of the old cluster is waited for.
+        new.clients(60.0)[1].push_image('team/app', 'after')
+
+    def test_restore_into_an_external_etcd_replaces_only_an_unfinished_restore(self):
+        backup = self.directory / 'backup'
+        source = self.server()
+        images = {('app', 'v1'): bt.client(source).push_image('app', 'v1')}
+        bt.hansa(source, 'backup', backup)
+        new = external_etcd.ExternalEtcdCluster(self.directory / 'new', nodes=2)
+        self.addCleanup(new.stop)
+        new.start_etcds()
+        first, second = new.nodes
+
+        def put(key, value):
+            encoded = {'key': ct.PREFIX + key, 'value': value}
+            new.etcd_any('/v3/kv/put', {name: base64.b64encode(data).decode() for name, data in encoded.items()})
+        put(b'repo/partial', b'{"f":1}')
+        self.assertIn("another registry's records", refusal('restore', backup, first.config))
+        put(b'restore', b'{"f":1}')
+        self.assertIn('has not finished', refusal('serve', second.config))
+
+        hansa('restore', backup, first.config)
+        self.assertNotIn(b'repo/partial', new.etcd_records())
+        for node in new.nodes:
+            new.start(node.number)
+        bk.pull_all(new.urls, images)
+        self.assertIn('copied 0 new blobs', hansa('backup', backup, second.config).stdout)

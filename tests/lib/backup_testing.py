@@ -1,0 +1,71 @@
+"""Helpers for tests of `hansa backup` and `hansa restore`."""
+import subprocess
+import time
+import urllib.parse
+
+import bucket_testing as bt
+import cluster_testing as ct
+import continuous_pushes
+import hansa_testing as ht
+import store_servers
+
+SECONDS = 120
+FAST_GC = {'gcDelay': '4s', 'gcInterval': '1s'}
+
+
+def hansa(*words, check=True):
+    return ht.run(ht.BINARY, *words, check=check)
+
+
+def refusal(*words):
+    """Runs a command that must fail, and returns its messages."""
+    done = hansa(*words, check=False)
+    assert done.returncode == 1, f'{words}: exit {done.returncode}\n{done.stdout}{done.stderr}'
+    return done.stderr
+
+
+def background(test, *words):
+    """Starts a command, whose output goes to the file `.output`."""
+    output = test.directory / f'command-{time.monotonic_ns()}.log'
+    with open(output, 'wb') as file:
+        process = subprocess.Popen([str(word) for word in (ht.BINARY, *words)], stdout=file, stderr=file)
+    process.output = output
+    test.addCleanup(process.wait)
+    test.addCleanup(process.kill)
+    return process
+
+
+def url_of(store, endpoint=None):
+    """Returns the URL of a bt.Store. `endpoint` is that of a proxy."""
+    query = urllib.parse.urlencode({'region': store_servers.REGION, 'regionendpoint': endpoint or store.url})
+    return f's3://{store_servers.BUCKET}/{store.prefix}?{query}'
+
+
+def file_of(digest):
+    """Returns the key of a blob in a destination, and in a data directory."""
+    digits = digest.removeprefix('sha256:')
+    return f'blobs/sha256/{digits[:2]}/{digits}'
+
+
+def pull_all(urls, images):
+    """Verifies that each node serves `images`, which is {(repository, tag): (digest, blob digests)}."""
+    for url in urls:
+        client = ct.Node(url, 60.0)
+        for (repository, tag), image in images.items():
+            bt.pull(client, repository, tag, image)
+        client.close()
+
+
+def back_up_under_load(cluster, repositories, *arguments):
+    """Runs `hansa backup` during pushes, and returns the images that were acknowledged before it."""
+    pushers = [continuous_pushes.Pusher(name, cluster, layer=100_000, pause=0.2) for name in repositories]
+    for pusher in pushers:
+        pusher.start()
+    try:
+        ht.wait_for(lambda: all(len(pusher.done) >= 3 for pusher in pushers), SECONDS, 'the first pushes')
+        images = {(p.repository, tag): image for p in pushers for tag, image in p.done.copy().items()}
+        hansa('backup', *arguments)
+    finally:
+        for pusher in pushers:
+            pusher.end()
+    return images

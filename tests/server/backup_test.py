@@ -1,0 +1,168 @@
+"""Tests `hansa backup` and `hansa restore` on a single node, with a directory as the destination."""
+import json
+import os
+import shutil
+import stat
+
+import backup_testing as bk
+import bucket_testing as bt
+import hansa_testing as ht
+from backup_testing import hansa, refusal
+
+UI = {'X-ZOT-API-CLIENT': 'zot-ui'}
+
+
+class Case(ht.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.backup = self.directory / 'backup'
+
+    def prepared(self, name='restored', **options):
+        """Returns a server that has a configuration file but was not started."""
+        server = ht.Server(self.directory / name, **options)
+        self.addCleanup(server.stop)
+        server.config_file.write_text(json.dumps(server.config))
+        return server
+
+    def restored(self, *flags, **options):
+        server = self.prepared(**options)
+        hansa('restore', *flags, self.backup, server.config_file)
+        server.start()
+        return server
+
+
+class Generations(Case):
+    def test_later_backups_copy_only_new_blobs_and_prune_frees_the_old_ones(self):
+        server = self.server()
+        client = bt.client(server)
+        old = client.push_image('team/app', 'old', layer_size=700_000)
+        both = client.push_image('team/app', 'both')
+        self.assertRegex(bt.hansa(server, 'backup', self.backup).stdout, 'generation 1 .* 2 tags, .* 8 new blobs')
+        self.assertIn('copied 0 new blobs', bt.hansa(server, 'backup', self.backup).stdout)
+        client.expect(202, 'DELETE', f'/v2/team/app/manifests/{old[0]}')
+        for blob in old[1]:
+            client.expect(202, 'DELETE', f'/v2/team/app/blobs/{blob}')
+        new = client.push_image('other', 'new')
+        server.stop()  # A single node need not run.
+        self.assertIn('copied 4 new blobs', bt.hansa(server, 'backup', self.backup).stdout)
+        self.assertRegex(hansa('backup', '--list', self.backup).stdout, '^generation 1 .*\ngeneration 2 .*\ngeneration 3 ')
+
+        first = bt.client(self.restored('--generation', '1', name='first'))
+        bt.pull(first, 'team/app', 'old', old)
+        self.assertIsNone(first.tag('other', 'new')[0])
+
+        self.assertIn('removed 3 generations', bt.hansa(server, 'backup', '--keep', '1', self.backup).stdout)
+        self.assertFalse(any((self.backup / bk.file_of(digest)).exists() for digest in (old[0], *old[1])))
+        self.assertIn('verified generation 4', hansa('backup', '--verify', self.backup).stdout)
+        last = bt.client(self.restored())
+        bk.pull_all([last.url], {('team/app', 'both'): both, ('other', 'new'): new})
+        self.assertIsNone(last.tag('team/app', 'old')[0])
+        for path in (self.backup, *self.backup.rglob('*')):
+            self.assertEqual(stat.S_IMODE(path.stat().st_mode) & 0o077, 0, path)
+
+    def test_copy_of_a_data_directory_is_restored_as_the_refusal_says(self):
+        server = self.server()
+        image = bt.client(server).push_image('app', 'v1')
+        server.stop()
+        target = self.prepared()
+        self.assertIn('copy it to storage.rootDirectory', refusal('restore', server.root, target.config_file))
+        shutil.copytree(server.root, target.root)
+        target.start()
+        bt.pull(bt.client(target), 'app', 'v1', image)
+
+    def test_keys_stars_and_download_counts_are_restored_and_sessions_are_not(self):
+        options = {'users': {'ann': 'secret'}, 'config': {
+            'http': {'auth': {'apikey': True}}, 'extensions': {'search': {'enable': True}, 'ui': {'enable': True}}}}
+        server = self.server(**options)
+        server.push_image('app', 'v1', user='ann')
+        key = json.loads(server.request('POST', '/zot/auth/apikey', '{}', user='ann').body)['apiKey']
+        session = UI | {'Cookie': server.request('GET', '/v2/', headers=UI, user='ann').headers['Set-Cookie'].split(';')[0]}
+        self.assertEqual(server.request('GET', '/v2/app/manifests/v1', headers=session).status, 200)
+        server.request('PUT', '/v2/_zot/ext/userprefs?repo=app&action=toggleStar', user='ann')
+
+        def summary(of):
+            query = '{ExpandedRepoInfo(repo:"app"){Summary{DownloadCount IsStarred StarCount LastUpdated}}}'
+            answer = of.request('POST', '/v2/_zot/ext/search', json.dumps({'query': query}),
+                                {'Content-Type': 'application/json'}, user='ann:' + key)
+            self.assertEqual(answer.status, 200)
+            found = (json.loads(answer.body).get('data') or {}).get('ExpandedRepoInfo')
+            return found and found['Summary']
+        server.stop()  # Stores the download count.
+        server.start()
+        ht.wait_for(lambda: (summary(server) or {}).get('DownloadCount') == 1, bk.SECONDS, 'the download is counted')
+        before = summary(server)
+        self.assertTrue(before['IsStarred'])
+        bt.hansa(server, 'backup', self.backup)
+
+        restored = self.restored(**options)
+        ht.wait_for(lambda: summary(restored) == before, bk.SECONDS, f'the repository is shown as {before}')
+        self.assertEqual(restored.request('GET', '/v2/app/manifests/v1', headers=session).status, 401)
+        self.assertIn('Set-Cookie', restored.request('GET', '/v2/', headers=UI, user='ann').headers)
+
+
+class BadInput(Case):
+    def setUp(self):
+        super().setUp()
+        self.source = self.server()
+        self.image = bt.client(self.source).push_image('app', 'v1')
+        bt.hansa(self.source, 'backup', self.backup)
+
+    def test_incomplete_damaged_or_newer_backup_is_refused_before_anything_is_written(self):
+        generation = 'generations/000001.json'
+        blob = bk.file_of(self.image[1][1])
+        segment = bk.file_of(json.loads((self.backup / generation).read_text())['segments'][0])
+
+        def flip(path):
+            data = bytearray(path.read_bytes())
+            data[len(data) // 2] ^= 1
+            path.write_bytes(data)
+
+        def truncate(path):
+            os.truncate(path, path.stat().st_size // 2)
+
+        def replace(old, new):
+            return lambda path: path.write_text(path.read_text().replace(old, new))
+        cases = [(blob, os.remove, 'is missing'), (blob, flip, 'is damaged'), (blob, truncate, 'is damaged'),
+                 (segment, os.remove, 'is missing'), (segment, flip, 'is damaged'),
+                 (generation, os.remove, 'no finished backup'), (generation, truncate, 'is damaged'),
+                 (generation, replace('"tags": 1', '"tags": 2'), 'is damaged'),
+                 (generation, replace('"format": 1', '"format": 2'), 'backup format 2'),
+                 ('hansa-backup.json', replace('1', '2'), 'backup format 2'),
+                 ('hansa-backup.json', os.remove, 'holds no backups')]
+        target = self.prepared()
+        for number, (key, damage, message) in enumerate(cases):
+            copy = shutil.copytree(self.backup, self.directory / f'copy{number}')
+            damage(copy / key)
+            self.assertIn(message, refusal('backup', '--verify', copy), number)
+            self.assertIn(message, refusal('restore', copy, target.config_file), number)
+            self.assertFalse(target.root.exists(), number)
+
+    def test_rest_of_a_damaged_backup_is_restored_on_request(self):
+        (self.backup / bk.file_of(self.image[1][1])).write_bytes(b'wrong')
+        client = bt.client(self.restored('--allow-missing'))
+        client.blob('app', self.image[1][2])
+        client.expect(404, 'HEAD', f'/v2/app/blobs/{self.image[1][1]}')
+        bt.pull(client, 'app', 'v1', client.push_image('app', 'v1'))
+
+    def test_registry_with_content_is_refused(self):
+        later = bt.client(self.source).push_image('app', 'v1', seed=2)
+        self.assertIn('stop the server', refusal('restore', self.backup, self.source.config_file))
+        self.source.stop()
+        self.assertIn('not empty', refusal('restore', self.backup, self.source.config_file))
+        self.source.start()
+        bt.pull(bt.client(self.source), 'app', 'v1', later)
+
+    def test_backup_of_a_lost_blob_fails_and_is_listed_as_incomplete(self):
+        _, blobs = bt.client(self.source).push_image('app', 'v2')
+        self.source.stop()
+        (self.source.root / bk.file_of(blobs[1])).unlink()
+        self.source.start()
+        self.assertIn(f'{blobs[1]} in app', refusal('backup', '--keep', '1', self.backup, self.source.config_file))
+        self.assertRegex(hansa('backup', '--list', self.backup).stdout, '^generation 1 .*\ngeneration 2 .*INCOMPLETE')
+
+    def test_unsuitable_places_are_refused(self):
+        config = self.source.config_file
+        self.assertIn('not empty', refusal('backup', self.source.directory, config))
+        self.assertIn('no server is running', refusal('backup', self.backup, self.prepared().config_file))
+        self.assertIn('s3://', refusal('backup', 'ftp://host/backup', config))
+        self.assertNotIn('hunter2', refusal('backup', 's3://bucket/backup?accesskey=a&secretkey=hunter2', config))
