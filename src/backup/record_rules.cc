@@ -17,7 +17,7 @@ constexpr std::string_view excluded_keys[] = {
     // Where the blobs are in a bucket.
     "object/", "trash/", "horizon", "scrubbed", "adoption/", "adopted/",
     // Work in progress.
-    "task/", "in/", "sync/", "incomplete/", "pending/", "event/", "event-progress",
+    "task/", "in/", "quota/", "sync/", "incomplete/", "pending/", "event/", "event-progress",
     // Deleted content.
     "grave/", "expired/",
     // Logins. The signing keys depend on the secret of the deployment.

@@ -21,8 +21,8 @@
 #include "cli/offline_node.h"
 #include "cli/prepare_process.h"
 #include "cli/remove_originals.h"
-#include "cli/scan_command.h"
 #include "cli/restore_command.h"
+#include "cli/scan_command.h"
 #include "cli/sync_command.h"
 #include "cli/trust_command.h"
 #include "config/check.h"
@@ -397,9 +397,9 @@ int import_command(const ImportArguments& arguments) {
 
 // Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
 std::optional<std::string> unknown_command(int argc, char** argv) {
-  const std::vector<std::string> known{"serve",  "verify",  "schema",  "scrub",   "gc",          "backup", "restore",
-                                       "import", "version", "cluster", "mirrors", "healthcheck", "ready",
-                                       "sync",   "auth",    "trust",   "scan"};
+  const std::vector<std::string> known{"serve",   "verify", "schema",  "scrub",   "gc",      "backup",
+                                       "restore", "import", "version", "cluster", "mirrors", "healthcheck",
+                                       "ready",   "sync",   "auth",    "trust",   "scan"};
   if (argc < 2 || argv[1][0] == '-' || std::ranges::find(known, argv[1]) != known.end()) return std::nullopt;
   const std::string near = config::nearest(argv[1], known);
   const std::string hint = near.empty() ? "the commands are serve, verify, healthcheck, schema, scrub, gc, backup, "

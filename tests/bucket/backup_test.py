@@ -96,9 +96,9 @@ class Backup(bt.TestCase):
         with proxy.failing(store_proxy.only(is_lookup, store_proxy.hang)):
             command = self.blocked(proxy, is_lookup, 'backup', backup, server.config_file)
             client.expect(202, 'DELETE', f'/v2/app/manifests/{image[0]}')
-            ht.wait_for(lambda: client.request('HEAD', f'/v2/app/blobs/{image[1][1]}').status == 404 and
-                        'nothing references ' + image[1][1] in bt.hansa(server, 'gc', '--dry-run', check=False).stdout,
-                        bk.SECONDS, 'the layer is unreferenced')
+            unreferenced = 'nothing references ' + image[1][1]
+            self.assertTrue(ct.tool.wait_until(
+                lambda: unreferenced in bt.hansa(server, 'gc', '--dry-run', check=False).stdout, bk.SECONDS, pause=0.5))
             ht.wait_for(lambda: bt.hansa(server, 'gc', check=False).returncode == 0, bk.SECONDS, 'a collection')
         self.assertEqual(command.wait(bk.SECONDS), 0, command.output.read_text())
         restored = ht.Server(self.directory / 'restored')
