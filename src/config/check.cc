@@ -42,33 +42,11 @@ std::string known_elsewhere(std::string_view key) {
   return {};
 }
 
-// Returns whether `value` is an object with "enable": false.
-bool switched_off(const Value& value) {
-  const Value* enable = value.kind == Value::Kind::map ? value.find("enable") : nullptr;
-  return enable != nullptr && enable->scalar() && parse_bool(enable->text) == false;
-}
-
-// Returns whether `value` leaves a feature turned off, so that it is acceptable for an unimplemented key.
-bool is_disabled(const Value& value, const Schema& schema) {
-  const Key& key = *schema.key;
-  // In an object that has no such key, zot gives "enable" no meaning.
-  if (value.kind == Value::Kind::null || (schema.children.contains("enable") && switched_off(value))) return true;
-  if (value.kind == Value::Kind::list) return value.items.empty() && key.path != "cluster.members";
-  const bool empty_map = value.kind == Value::Kind::map && key.type == Type::map && value.fields.empty();
-  if (empty_map) return true;
-  if (!value.scalar()) return false;
-  if (value.text.empty()) return true;
-  if (key.type == Type::boolean) return parse_bool(value.text) == false;
-  if (key.type == Type::integer) return parse_integer(value.text) == 0;
-  if (key.type == Type::duration) return parse_duration(value.text) == io::Duration::zero();
-  return false;
-}
-
 class Checker {
  public:
   explicit Checker(Problems& problems) : problems_(problems) {}
 
-  Value object(const Value& value, const Schema& schema, const std::string& path, bool quiet) {
+  Value object(const Value& value, const Schema& schema, const std::string& path) {
     Value out = map_value();
     for (const auto& [name, field] : value.fields) {
       const auto child = schema.children.find(lower(name));
@@ -77,44 +55,25 @@ class Checker {
         continue;
       }
       const std::string& known = child->second->name;
-      out.fields.push_back({known, any(field, *child->second, join(path, known), quiet)});
+      out.fields.push_back({known, any(field, *child->second, join(path, known))});
     }
     std::erase_if(out.fields, [](const auto& field) { return field.value.kind == Value::Kind::null; });
     return out;
   }
 
  private:
-  // If `quiet` is set, a parent is disabled or already reported, so only unknown keys and wrong types are reported.
-  Value any(const Value& value, const Schema& schema, const std::string& path, bool quiet) {
+  Value any(const Value& value, const Schema& schema, const std::string& path) {
     const Key& key = *schema.key;
-    if (!quiet && key.state == State::not_built && !is_disabled(value, schema)) {
-      problems_.error(path, "not implemented yet; remove it" + off_switch(schema) + access_warning(path));
-      quiet = true;
-    }
-    if (!quiet && key.state == State::ignored) problems_.warn(path, "has no effect: " + std::string(key.help));
-    quiet = quiet || key.state == State::not_built || is_disabled(value, schema);
+    if (key.state == State::ignored) problems_.warn(path, "has no effect: " + std::string(key.help));
     if (value.kind == Value::Kind::null) return {};
     if (key.type == Type::free) return key.state == State::built ? value : Value{};
     switch (key.type) {
-      case Type::object: return expect_map(value, path) ? object(value, schema, path, quiet) : Value{};
-      case Type::map: return expect_map(value, path) ? map(value, schema, path, quiet) : Value{};
-      case Type::objects: return objects(value, schema, path, quiet);
+      case Type::object: return expect_map(value, path) ? object(value, schema, path) : Value{};
+      case Type::map: return expect_map(value, path) ? map(value, schema, path) : Value{};
+      case Type::objects: return objects(value, schema, path);
       case Type::texts: return texts(value, path);
       default: return scalar(value, key, path);
     }
-  }
-
-  static std::string off_switch(const Schema& schema) {
-    return schema.children.contains("enable") ? " or set \"enable\": false" : std::string();
-  }
-
-  // Returns a warning for keys whose removal would grant more access than the operator intended.
-  static std::string access_warning(const std::string& path) {
-    if (path.starts_with("http.auth.")) {
-      return ", and use http.auth.htpasswd instead, because without authentication any client can read, push and "
-             "delete";
-    }
-    return {};
   }
 
   bool expect_map(const Value& value, const std::string& path) {
@@ -123,25 +82,25 @@ class Checker {
     return false;
   }
 
-  Value map(const Value& value, const Schema& schema, const std::string& path, bool quiet) {
+  Value map(const Value& value, const Schema& schema, const std::string& path) {
     const Schema& element = *schema.children.at("*");
     Value out = map_value();
     for (const auto& [name, field] : value.fields) {
       const std::string place = path + "." + name;
       // Reject null too, because it could mean either no access or full access.
       if (!expect_map(field, place)) continue;
-      out.fields.push_back({lower(name), object(field, element, place, quiet)});
+      out.fields.push_back({lower(name), object(field, element, place)});
     }
     return out;
   }
 
-  Value objects(const Value& value, const Schema& schema, const std::string& path, bool quiet) {
+  Value objects(const Value& value, const Schema& schema, const std::string& path) {
     Value out{.kind = Value::Kind::list, .text = {}, .items = {}, .fields = {}};
     const std::vector<Value> single{value};
     const auto& items = value.kind == Value::Kind::list ? value.items : single;
     for (std::size_t i = 0; i < items.size(); ++i) {
       const std::string place = path + "[" + std::to_string(i) + "]";
-      if (expect_map(items[i], place)) out.items.push_back(object(items[i], schema, place, quiet));
+      if (expect_map(items[i], place)) out.items.push_back(object(items[i], schema, place));
     }
     return out;
   }
@@ -223,7 +182,7 @@ std::string nearest(std::string_view key, const std::vector<std::string>& known)
 }
 
 Value check(const Value& file, const Schema& schema, Problems& problems) {
-  return Checker(problems).object(file, schema, "", false);
+  return Checker(problems).object(file, schema, "");
 }
 
 }  // namespace hansa::config

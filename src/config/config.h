@@ -1,5 +1,5 @@
-// Config is a validated configuration file as typed values. No setting is silently ignored: an unknown, invalid or
-// unimplemented key is an error that names the file and the key.
+// Config is a validated configuration file as typed values. No setting is silently ignored: an unknown or invalid
+// key is an error that names the file and the key.
 #pragma once
 
 #include <memory>

@@ -187,7 +187,7 @@ TEST(Config, ReportsAllErrorsOnePerLine) {
   for (const char* key : {"gcDelay", "http.port", "http.zzz", "rootDirectory"}) EXPECT_THAT(message, HasSubstr(key));
 }
 
-TEST(Config, AcceptsDisabledUnimplementedFeatures) {
+TEST(Config, AcceptsDisabledFeatures) {
   accepted(with(R"(,"extensions":{"search":{"enable":false,"cve":{"updateInterval":"2h"}},"ui":null,)"
                 R"("sync":{"enable":"false","registries":[{"urls":["https://a"]}]},"lint":{"enable":false}})"));
   accepted(R"({"storage":{"rootDirectory":"/d","remoteCache":false,"maxRepos":0,"redirectBlobURL":false,"subPaths":{},)"
@@ -391,11 +391,11 @@ TEST(Config, WarnsIfNoUserMayReadMetrics) {
   EXPECT_THAT(with_readers(R"(,"metrics":{"users":["prometheus"]})"), Not(HasSubstr("no user may read")));
 }
 
-TEST(KeyTable, SchemaIsJsonAndMarksUnimplementedKeys) {
+TEST(KeyTable, SchemaIsJsonAndDescribesTheKeys) {
   const auto schema = nlohmann::json::parse(print_json_schema());
   const auto& storage = schema["properties"]["storage"]["properties"];
   EXPECT_EQ(storage["gcDelay"]["default"], "1h");
-  EXPECT_THAT(storage["maxRepos"]["description"].get<std::string>(), HasSubstr("not implemented yet"));
+  EXPECT_THAT(storage["maxRepos"]["description"].get<std::string>(), HasSubstr("number of repositories"));
   EXPECT_TRUE(storage["subPaths"]["additionalProperties"]["properties"].contains("gcDelay"));
 }
 

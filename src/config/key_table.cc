@@ -67,7 +67,6 @@ nlohmann::ordered_json describe(const Schema& schema) {
   const Key& key = *schema.key;
   std::string help(key.help);
   if (!key.drivers.empty()) help += " (" + std::string(key.drivers) + ")";
-  if (key.state == State::not_built) help += " (not implemented yet)";
   if (!help.empty()) out["description"] = help;
   if (key.fallback.empty()) return out;
   const auto flag = key.type == Type::boolean ? parse_bool(key.fallback) : std::nullopt;

@@ -27,11 +27,9 @@ enum class Type : std::uint8_t {
 };
 
 enum class State : std::uint8_t {
-  // Implemented.
-  built,
-  accepted,   // Accepted for compatibility with zot; needs no action.
-  ignored,    // Accepted with a warning.
-  not_built,  // Not implemented. An error unless the value turns the feature off.
+  built,     // Implemented.
+  accepted,  // Accepted for compatibility with zot; needs no action.
+  ignored,   // Accepted with a warning.
 };
 
 struct Key {

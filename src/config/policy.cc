@@ -76,7 +76,7 @@ policy::Rule read_rule(const Section& in, const Extensions& extensions) {
   if (rule.require_signature && !extensions.trust.enabled()) {
     in.error("requireSignature", "needs extensions.trust with cosign or notation");
   }
-  if (rule.limits_vulnerabilities() && !extensions.search) in.error("denySeverity", "needs extensions.search.cve");
+  if (rule.limits_vulnerabilities() && !extensions.scan) in.error("denySeverity", "needs extensions.search.cve");
   require_main_keys(in, rule);
   return rule;
 }

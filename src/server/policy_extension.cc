@@ -14,7 +14,7 @@ PolicyExtension::PolicyExtension(const ExtensionPorts& ports, TrustExtension& tr
       lint_(settings_, node_.catalog(), node_.components().plane, events) {}
 
 Result<void> PolicyExtension::start(const config::Config& config) {
-  scans_ = config.extensions.search;
+  scans_ = config.extensions.scan.has_value();
   pulls_.emplace(policy::PullPolicy::Dependencies{.settings = settings_,
                                                   .catalog = node_.catalog(),
                                                   .plane = node_.components().plane,

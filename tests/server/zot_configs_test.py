@@ -1,6 +1,6 @@
-"""Checks that `hansa verify` accepts each zot example configuration or names exactly its unimplemented keys.
+"""Checks `hansa verify` with the configurations in tests/zot-configs, which follow zot's examples.
 
-tests/zot-configs/expected.json lists the rejected keys of each file. An empty list means that the file is accepted.
+zot_examples_test.py verifies the originals.
 """
 import json
 import subprocess
@@ -8,7 +8,6 @@ import subprocess
 import hansa_testing as ht
 
 CONFIGS = ht.ROOT / 'tests/zot-configs'
-EXPECTED = json.loads((CONFIGS / 'expected.json').read_text())
 STRAY = 'strayKey'
 # Values under the FREE keys are not validated. Objects under the MAPS keys have user-defined keys.
 FREE = {'sessionDriver', 'headers', 'mgmt'}
@@ -36,45 +35,22 @@ class ZotConfigs(ht.TestCase):
         return subprocess.run([str(ht.BINARY), command, str(path)], capture_output=True, text=True, timeout=30,
                               cwd=self.directory)
 
-    def refused_keys(self, done, path):
-        keys = []
-        for line in done.stderr.splitlines():
-            start = f'hansa: {path}: '
-            self.assertTrue(line.startswith(start), line)
-            keys.append(line[len(start):].split(': ', 1)[0])
-        return keys
-
-    def test_every_file_is_listed(self):
-        files = {path.name for path in CONFIGS.iterdir()} - {'expected.json'}
-        self.assertEqual(files, set(EXPECTED))
-
-    def test_each_file_is_accepted_or_its_unimplemented_keys_are_named(self):
-        for name, keys in EXPECTED.items():
-            with self.subTest(name):
-                path = CONFIGS / name
+    def test_each_file_is_accepted(self):
+        for path in CONFIGS.iterdir():
+            with self.subTest(path.name):
                 done = self.hansa('verify', path)
-                self.assertEqual(done.returncode, 1 if keys else 0, done.stderr)
-                if not keys:
-                    self.assertIn('valid', done.stdout)
-                    continue
-                self.assertEqual(sorted(self.refused_keys(done, path)), sorted(keys), done.stderr)
-                for line in done.stderr.splitlines():
-                    self.assertIn('not implemented yet', line)
+                self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_serve_rejects_what_verify_rejects(self):
         """`hansa serve` prints the same errors as `hansa verify`, before it writes to the disk."""
-        for name, keys in EXPECTED.items():
-            if keys:
-                with self.subTest(name):
-                    done = self.hansa('serve', CONFIGS / name)
-                    self.assertEqual(done.returncode, 1)
-                    self.assertEqual(done.stderr, self.hansa('verify', CONFIGS / name).stderr)
-        self.assertEqual(list(self.directory.iterdir()), [])
+        path = self.directory / 'c.json'
+        path.write_text(json.dumps({'storage': {'rootDirectory': 'data', 'maxRepos': -1, STRAY: 1}}))
+        done = self.hansa('serve', path)
+        self.assertEqual((done.returncode, done.stderr), (1, self.hansa('verify', path).stderr))
+        self.assertEqual(list(self.directory.iterdir()), [path])
 
     def test_unknown_key_is_detected_at_any_depth(self):
-        for name in EXPECTED:
-            if not name.endswith('.json'):
-                continue
+        for name in [path.name for path in CONFIGS.glob('*.json')]:
             with self.subTest(name):
                 found = []
                 path = self.directory / name
@@ -94,12 +70,9 @@ class ZotConfigs(ht.TestCase):
 
 
 def keys_of(schema, path):
-    """Yields the keys that must be documented: all implemented keys and the outermost unimplemented ones."""
+    """Yields the keys that must be documented."""
     for name, child in schema.get('properties', {}).items():
         key = f'{path}.{name}' if path else name
-        if 'not implemented yet' in child.get('description', ''):
-            yield key
-            continue
         inner = child.get('items', child)
         if isinstance(child.get('additionalProperties'), dict):
             yield from keys_of(child['additionalProperties'], key + '.*')
