@@ -7,7 +7,6 @@
 #include <memory>
 #include <utility>
 
-#include "admin/backup_verbs.h"
 #include "backup/back_up.h"
 #include "backup/prune.h"
 #include "cli/backup_parts.h"
@@ -19,22 +18,6 @@ namespace hansa::cli {
 namespace {
 
 constexpr mode_t owner_only_umask = 077;
-
-// On a bucket the command reads by itself, which spares the nodes and their caches.
-Result<std::unique_ptr<backup::Source>> open_backup_source(const config::Config& config, OfflineNode& offline) {
-  const node::Ports& ports = offline.ports();
-  if (!config.storage.bucket) {
-    auto server = admin::connect_to_source(config.storage.root);
-    if (server || server.error().code != ErrorCode::not_found) return server;
-    if (!ports.disk.info(config.storage.root + "/hansa.db")) {
-      server.error().message +=
-          ", and it is not the data directory of a single node. In a cluster, use a running member";
-      return server;
-    }
-  }
-  HANSA_CHECK(offline.start());
-  return backup::make_node_source(offline.node(), ports.disk, ports.random, offline.directory());
-}
 
 // Returns false if the generation is incomplete.
 Result<bool> add_generation(const config::Config& config, OfflineNode& offline, backup::Destination& destination) {

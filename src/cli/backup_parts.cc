@@ -11,6 +11,7 @@
 #include <ranges>
 #include <variant>
 
+#include "admin/backup_verbs.h"
 #include "cli/quantities.h"
 #include "config/store_url.h"
 #include "http/curl/client.h"
@@ -47,6 +48,22 @@ Result<std::unique_ptr<BackupPlace>> BackupPlace::open(const std::string& argume
   }
   place->destination_.emplace(*place->storage_);
   return place;
+}
+
+// On a bucket the command reads by itself, which spares the nodes and their caches.
+Result<std::unique_ptr<backup::Source>> open_backup_source(const config::Config& config, OfflineNode& offline) {
+  const node::Ports& ports = offline.ports();
+  if (!config.storage.bucket) {
+    auto server = admin::connect_to_source(config.storage.root);
+    if (server || server.error().code != ErrorCode::not_found) return server;
+    if (!ports.disk.info(config.storage.root + "/hansa.db")) {
+      server.error().message +=
+          ", and it is not the data directory of a single node. In a cluster, use a running member";
+      return server;
+    }
+  }
+  HANSA_CHECK(offline.start());
+  return backup::make_node_source(offline.node(), ports.disk, ports.random, offline.directory());
 }
 
 ProgressPrinter::ProgressPrinter(io::Clock& clock) : clock_(clock), terminal_(::isatty(STDERR_FILENO) == 1) {}

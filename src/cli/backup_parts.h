@@ -1,4 +1,4 @@
-// What `hansa backup` and `hansa restore` share. Use all of it on the main thread.
+// What the commands that copy a whole registry share. Use all of it on the main thread.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 
 #include "backup/destination.h"
 #include "backup/progress.h"
+#include "backup/source.h"
 #include "backup/verify.h"
 #include "cli/offline_node.h"
 
@@ -27,6 +28,9 @@ class BackupPlace {
   std::unique_ptr<backup::Storage> storage_;
   std::optional<backup::Destination> destination_;
 };
+
+// Connects to the running server, or else starts `offline`, which must outlive the result.
+Result<std::unique_ptr<backup::Source>> open_backup_source(const config::Config& config, OfflineNode& offline);
 
 // Prints each step on standard error, and then its progress: on one line for a terminal, and otherwise now and then.
 class ProgressPrinter final : public backup::ProgressMeter {

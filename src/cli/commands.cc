@@ -14,28 +14,24 @@
 #include "cli/backup_command.h"
 #include "cli/cluster_commands.h"
 #include "cli/command_parts.h"
+#include "cli/export_command.h"
 #include "cli/gc_command.h"
 #include "cli/healthcheck_command.h"
 #include "cli/help.h"
-#include "cli/import_users.h"
+#include "cli/import_command.h"
 #include "cli/offline_node.h"
 #include "cli/prepare_process.h"
-#include "cli/remove_originals.h"
 #include "cli/restore_command.h"
 #include "cli/scan_command.h"
 #include "cli/sync_command.h"
 #include "cli/trust_command.h"
 #include "config/check.h"
 #include "config/key_table.h"
-#include "importer/archive.h"
-#include "importer/import.h"
 #include "io/asio/event_loops.h"
-#include "io/asio/posix_disk.h"
 #include "server/application.h"
 #include "server/bearer_login.h"
 #include "server/data_directory.h"
 #include "server/event_service.h"
-#include "server/in_place_imports.h"
 #include "server/ldap_login.h"
 #include "server/logins.h"
 #include "server/openid_login.h"
@@ -146,15 +142,6 @@ int verify(const std::string& file) {
   }
   std::printf("%s: the configuration is valid\n", file.c_str());
   return 0;
-}
-
-// Starts the node, and says where in the error message.
-Result<void> start_offline(OfflineNode& offline, const config::Config& config) {
-  auto started = offline.start();
-  if (started || config.storage.bucket) return started;
-  Error error = std::move(started).error();
-  if (error.code == ErrorCode::conflict) error.message += "; stop the server that uses this directory first";
-  return std::move(error).with_context("failed to open the data directory " + config.storage.root);
 }
 
 io::Task<void> scrub_into(node::Node* node, std::uint64_t rate, Result<blob::ScrubReport>* out) {
@@ -273,138 +260,17 @@ int scrub(const std::string& file, std::uint64_t rate) {
   return scrub_offline(*config, rate, **log);
 }
 
-struct ImportArguments {
-  std::string source;
-  std::string config;
-  std::string root;
-  std::string repository;
-  bool copy = false;
-  bool overwrite = false;
-  bool users = false;
-  bool remove_originals = false;  // If set, `source` is the configuration file.
-};
-
-Result<config::Config> import_target(const ImportArguments& arguments) {
-  if (arguments.root.empty()) return load_or_default(arguments.config);
-  if (!arguments.config.empty()) {
-    return make_error(ErrorCode::invalid, "give either a configuration file or --root, not both");
-  }
-  return built_in_at(arguments.root);
-}
-
-// Runs "adopt" or "remove-originals" on the repositories that zot left in a bucket.
-int adoption_command(const config::Config& config, const std::string& verb) {
-  const auto clock = io::asio::real_clock();
-  const auto log = quiet_log(*clock);
-  if (!log) return fail(log.error());
-  OfflineNode offline(config, **log);
-  if (const auto started = offline.start(); !started) return fail(started.error());
-  const auto answer = offline.run_operation(verb);
-  if (!answer) return fail(answer.error());
-  std::printf("%s\n", answer->c_str());
-  return 0;
-}
-
-bool names_a_configuration(const ImportArguments& arguments) {
-  const std::string extension = std::filesystem::path(arguments.source).extension();
-  return arguments.config.empty() && arguments.root.empty() &&
-         (extension == ".json" || extension == ".yaml" || extension == ".yml");
-}
-
-int adopt_changes_command(const std::string& file) {
-  const auto config = config::load(file);
-  if (!config) return fail(config.error());
-  if (config->storage.bucket) return adoption_command(*config, "adopt");
-  return fail(make_error(ErrorCode::invalid, "the source is missing; usage: hansa import SOURCE " + file));
-}
-
-int remove_originals_command(const std::string& file) {
-  const auto config = config::load(file);
-  if (!config) return fail(config.error());
-  if (config->storage.bucket) return adoption_command(*config, "remove-originals");
-  return remove_originals(config->storage);
-}
-
-// Returns the options for `source`, which may be one of the configuration's own directories.
-importer::ImportOptions import_options(const config::Storage& storage, const std::string& source,
-                                       const ImportArguments& arguments) {
-  importer::ImportOptions options{.source = source, .repository = {}};
-  if (!storage.bucket) {
-    const auto own = server::in_place_imports(storage);
-    if (const auto found = std::ranges::find(own, source, &importer::ImportOptions::source); found != own.end()) {
-      options = *found;
-    }
-  }
-  options.repository = arguments.repository;
-  options.copy = arguments.copy || storage.bucket.has_value();
-  options.overwrite = arguments.overwrite;
-  return options;
-}
-
-int import_command(const ImportArguments& arguments) {
-  if (arguments.remove_originals) return remove_originals_command(arguments.source);
-  if (names_a_configuration(arguments)) return adopt_changes_command(arguments.source);
-  const auto config = import_target(arguments);
-  if (!config) return fail(config.error());
-  std::string source = std::filesystem::absolute(arguments.source).lexically_normal().string();
-  while (source.size() > 1 && source.ends_with('/')) source.pop_back();
-  const auto clock = io::asio::real_clock();
-  const auto log = quiet_log(*clock);
-  if (!log) return fail(log.error());
-  OfflineNode offline(*config, **log);
-  if (const auto started = start_offline(offline, *config); !started) return fail(started.error());
-  importer::ImportOptions options = import_options(config->storage, source, arguments);
-  const bool in_place = options.in_place;
-  std::optional<importer::UnpackedArchive> archive;
-  if (std::error_code ignored; std::filesystem::is_regular_file(source, ignored)) {
-    std::fprintf(stderr, "hansa: unpacking %s\n", source.c_str());
-    if (auto unpacked = archive.emplace(offline.directory()).unpack(source); !unpacked) return fail(unpacked.error());
-    const std::string name = std::filesystem::path(source).filename();
-    if (options.repository.empty()) options.repository = name.substr(0, name.find(".tar"));
-    options.source = archive->directory();
-  }
-  if (in_place) {
-    const auto first = importer::begin_import(source, offline.node().status().repositories > 0);
-    if (!first) return fail(first.error());
-    options.overwrite = options.overwrite || *first;
-  }
-  const auto report = importer::import_layouts(offline.node().registry(), offline.executor(), options, **log);
-  if (!report) return fail(report.error());
-  if (in_place && report->transient_problems == 0) {
-    if (const auto marked = importer::write_import_marker(source, *report); !marked) return fail(marked.error());
-  }
-  for (const auto& problem : report->problems) std::fprintf(stderr, "hansa: not imported: %s\n", problem.c_str());
-  for (const auto& tag : report->import_tags) std::printf("tagged an image without a usable name as %s\n", tag.c_str());
-  if (report->absent_children > 0) {
-    std::printf("%zu manifests that indexes list are not in the source\n", report->absent_children);
-  }
-  std::printf("%zu repositories, %zu manifests, %zu tags, %zu blobs imported; %zu problems\n", report->repositories,
-              report->manifests, report->tags, report->blobs, report->problems.size());
-  // A key is a credential, so a directory that someone else prepared must not bring one along unasked.
-  if (arguments.users) {
-    if (const auto users = import_users(offline, *config, source, **log); !users) return fail(users.error());
-  } else if (std::error_code ignored; !in_place && std::filesystem::exists(source + "/meta.db", ignored)) {
-    std::puts("zot's API keys, stars and bookmarks were not imported; add --users to import them");
-  }
-  if (report->unchanged > 0) {
-    std::printf("%zu layouts were imported earlier and are unchanged\n", report->unchanged);
-  } else if (report->repositories == 0 && report->problems.empty() && !arguments.users) {
-    return fail(make_error(ErrorCode::not_found,
-                           source + ": no OCI layout found (a directory with oci-layout and index.json)"));
-  }
-  return report->problems.empty() ? 0 : failed;
-}
-
 // Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
 std::optional<std::string> unknown_command(int argc, char** argv) {
-  const std::vector<std::string> known{"serve",   "verify", "schema",  "scrub",   "gc",      "backup",
-                                       "restore", "import", "version", "cluster", "mirrors", "healthcheck",
-                                       "ready",   "sync",   "auth",    "trust",   "scan"};
+  const std::vector<std::string> known{"serve",       "verify", "schema", "scrub",   "gc",      "backup",
+                                       "restore",     "import", "export", "version", "cluster", "mirrors",
+                                       "healthcheck", "ready",  "sync",   "auth",    "trust",   "scan"};
   if (argc < 2 || argv[1][0] == '-' || std::ranges::find(known, argv[1]) != known.end()) return std::nullopt;
   const std::string near = config::nearest(argv[1], known);
-  const std::string hint = near.empty() ? "the commands are serve, verify, healthcheck, schema, scrub, gc, backup, "
-                                          "restore, import, sync, auth, scan, trust, version, cluster and mirrors"
-                                        : "did you mean \"" + near + "\"?";
+  const std::string hint = near.empty()
+                               ? "the commands are serve, verify, healthcheck, schema, scrub, gc, backup, "
+                                 "restore, import, export, sync, auth, scan, trust, version, cluster and mirrors"
+                               : "did you mean \"" + near + "\"?";
   return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
 }
 
@@ -420,21 +286,19 @@ CLI::App* add_serve_command(CLI::App& app, std::string& file, std::string& join,
   return command;
 }
 
-CLI::App* add_import_command(CLI::App& app, ImportArguments& arguments) {
-  auto* command = app.add_subcommand("import", "Import a zot root directory or an OCI image layout");
-  command->footer(import_help);
-  command->add_option("SOURCE", arguments.source, "Directory that contains OCI layouts at any depth")->required();
-  auto* config = command->add_option("CONFIG", arguments.config, "Configuration file of the destination registry");
-  command->add_option("--root", arguments.root, "Data directory, instead of a configuration file");
-  command->add_option("--name", arguments.repository, "Repository for a single layout (default: its directory name)");
-  command->add_flag("--copy", arguments.copy, "Copy blobs instead of linking them, as needed across file systems");
-  command->add_flag("--overwrite", arguments.overwrite, "Replace existing tags that point to a different image");
-  command->add_flag("--users", arguments.users, "Also import API keys, stars and bookmarks from zot's meta.db");
-  command
-      ->add_flag("--remove-originals", arguments.remove_originals,
-                 "Delete the imported layouts from the data directory; the only argument is the configuration file")
-      ->excludes(config);
-  return command;
+// Returns the exit code if the arguments are wrong or ask for help.
+std::optional<int> parse_arguments(CLI::App& app, int argc, char** argv) {
+  try {
+    const bool only_version =
+        argc == 2 && (std::string_view(argv[1]) == "--version" || std::string_view(argv[1]) == "-v");
+    if (only_version) app.require_subcommand(0);
+    app.parse(argc, argv);
+  } catch (const CLI::ParseError& error) {
+    const bool help = error.get_exit_code() == 0;
+    if (!help) std::cerr << "hansa: " << error.what() << "; see hansa --help\n";
+    return help ? app.exit(error) : usage;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -459,6 +323,7 @@ int run_command_line(int argc, char** argv) {
   TrustArguments trust;
   BackupArguments backup;
   RestoreArguments restore;
+  ExportArguments exported;
   HealthcheckArguments healthcheck;
   bool show_version = false;
   app.add_flag("-v,--version", show_version, "Print the version");
@@ -480,20 +345,12 @@ int run_command_line(int argc, char** argv) {
   add_scan_command(app, scan);
   add_trust_command(app, trust);
   add_backup_command(app, backup);
+  add_export_command(app, exported);
   add_restore_command(app, restore);
   auto* version_command = app.add_subcommand("version", "Print the version")->footer("");
   auto* import = add_import_command(app, arguments);
   auto* cluster_command = add_cluster_commands(app, cluster);
-  try {
-    const bool only_version =
-        argc == 2 && (std::string_view(argv[1]) == "--version" || std::string_view(argv[1]) == "-v");
-    if (only_version) app.require_subcommand(0);
-    app.parse(argc, argv);
-  } catch (const CLI::ParseError& error) {
-    const bool help = error.get_exit_code() == 0;
-    if (!help) std::cerr << "hansa: " << error.what() << "; see hansa --help\n";
-    return help ? app.exit(error) : usage;
-  }
+  if (const auto exit_code = parse_arguments(app, argc, argv)) return *exit_code;
   if (const auto exit_code = prepare_process({argv, static_cast<std::size_t>(argc)})) return *exit_code;
   if (serve_command->parsed()) return serve(file, join, mirrors);
   if (cluster_command->parsed() || cluster.mirrors->parsed()) return run_cluster_command(cluster);
@@ -507,7 +364,8 @@ int run_command_line(int argc, char** argv) {
   if (trust.command->parsed()) return run_trust_command(trust);
   if (backup.command->parsed()) return run_backup_command(backup);
   if (restore.command->parsed()) return run_restore_command(restore);
-  if (import->parsed()) return import_command(arguments);
+  if (exported.command->parsed()) return run_export_command(exported);
+  if (import->parsed()) return run_import_command(arguments);
   if (schema_command->parsed()) std::printf("%s", config::print_json_schema().c_str());
   if (version_command->parsed() || show_version) {
     std::printf("hansa %s (distribution-spec %s)\n", std::string(program_version).c_str(),

@@ -102,7 +102,17 @@ Examples:
   hansa import /var/lib/zot config.json
   hansa import ./image --root /var/lib/hansa --name team/app
   hansa import export.tar config.json --name team/app
-  hansa import --remove-originals config.json)";
+  hansa import --remove-originals config.json
+  hansa import /var/lib/registry config.json --copy                   From docker-registry's disk
+  hansa import 's3://images/registry?region=eu-west-1' config.json    From docker-registry's bucket)";
+
+inline constexpr const char* export_help =
+    R"(The result is a root directory for zot, with one OCI layout per repository. The server may be running.
+Running the command again copies only what is missing.
+
+Examples:
+  hansa export /mnt/export config.json
+  hansa export /mnt/export config.json --repository 'team/**')";
 
 inline constexpr const char* mirrors_help =
     R"(A client that uses the generated configuration needs no load balancer, because it fails over by itself.

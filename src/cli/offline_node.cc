@@ -125,4 +125,12 @@ Result<std::vector<std::string>> OfflineNode::restore_log(const std::string& che
       "3. Run `hansa cluster clear-alarm`. Until then, garbage collection deletes no blobs."};
 }
 
+Result<void> start_offline(OfflineNode& offline, const config::Config& config) {
+  auto started = offline.start();
+  if (started || config.storage.bucket) return started;
+  Error error = std::move(started).error();
+  if (error.code == ErrorCode::conflict) error.message += "; stop the server that uses this directory first";
+  return std::move(error).with_context("failed to open the data directory " + config.storage.root);
+}
+
 }  // namespace hansa::cli

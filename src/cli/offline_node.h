@@ -53,4 +53,7 @@ class OfflineNode {
   std::unique_ptr<node::Node> node_;
 };
 
+// Starts the node, and says in an error message which data directory could not be opened.
+Result<void> start_offline(OfflineNode& offline, const config::Config& config);
+
 }  // namespace hansa::cli

@@ -15,13 +15,18 @@ BASIC = base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()
 
 
 class DockerRegistry(ht.Server):
-    """Debian's docker-registry, the reference implementation. `config` may have its section `auth`."""
+    """Debian's docker-registry, the reference implementation. `config` may have its section `auth`, and its section
+    `storage` under the name `distribution`.
+    """
 
     def start(self):
         program = shutil.which('docker-registry') or ht.missing_tool('docker-registry is not installed')
+        storage = self.config.get('distribution', {})
+        if 's3' not in storage:
+            storage = storage | {'filesystem': {'rootdirectory': str(self.root)}}
         self.config_file.write_text(json.dumps({
             'version': '0.1', 'log': {'level': 'error', 'accesslog': {'disabled': True}},
-            'storage': {'filesystem': {'rootdirectory': str(self.root)}}, 'http': {'addr': f'127.0.0.1:{self.port}'},
+            'storage': storage, 'http': {'addr': f'127.0.0.1:{self.port}'},
             **({'auth': self.config['auth']} if 'auth' in self.config else {})}))
         with open(self.log_file, 'ab') as log:
             self.process = subprocess.Popen([program, 'serve', self.config_file], stdout=log, stderr=log)
