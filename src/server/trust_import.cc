@@ -1,6 +1,7 @@
 #include "server/trust_import.h"
 
 #include <chrono>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@ class TrustImport {
  public:
   TrustImport(const ExtensionPorts& ports, const config::Config& config, trust::KeyStore& keys)
       : ports_(ports), storage_(config.storage), keys_(keys) {
+    if (storage_.dynamodb) http_ = http::curl::make_client(ports.loops);
     if (config.extensions.trust.notation)
       stores_ = {trust::Store::ca, trust::Store::signing_authority, trust::Store::tsa};
     if (config.extensions.trust.cosign) stores_.push_back(trust::Store::cosign);
@@ -43,8 +45,7 @@ class TrustImport {
   }
 
   io::Task<Result<void>> from_secrets() {
-    const auto http = http::curl::make_client(ports_.loops);
-    const auto drivers = system_driver_ports(*http, ports_.disk, ports_.clock, ports_.random, ports_.log);
+    const auto drivers = system_driver_ports(*http_, ports_.disk, ports_.clock, ports_.random, ports_.log);
     const aws::Setting region{storage_.dynamodb->region, "storage.cacheDriver.region"};
     const aws::Setting endpoint{storage_.dynamodb->endpoint, "storage.cacheDriver.endpoint"};
     for (const trust::Store store : stores_) {
@@ -83,6 +84,7 @@ class TrustImport {
   const config::Storage& storage_;
   trust::KeyStore& keys_;
   std::vector<trust::Store> stores_;
+  std::unique_ptr<io::HttpClient> http_;  // Only for Secrets Manager. It must not be destroyed on an event loop.
 };
 
 }  // namespace

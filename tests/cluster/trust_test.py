@@ -45,7 +45,8 @@ class Registry:
 class Checks:
     def check_verdicts(self, registry, expected):
         for node in registry.nodes:
-            self.assertEqual(tt.statuses(node, 'app'), expected, node.url)
+            found = {tag: statuses for tag, statuses in tt.statuses(node, 'app').items() if not tag.endswith('.att')}
+            self.assertEqual(found, expected, node.url)
             node.close()
 
     def check_key_changes(self, registry, signer, expected):

@@ -22,6 +22,8 @@ ALWAYS = (-9 * DAY, 9 * DAY)
 
 
 class TestCase(ht.TestCase):
+    maxDiff = None
+
     def registry(self, more=None, **options):
         config = tt.config(self.directory)
         ht.merge(config, more or {})
@@ -36,7 +38,7 @@ class TestCase(ht.TestCase):
 class Notation(TestCase):
     def stamper(self, root, offset, of=None):
         """Returns a function with which an authority below `root` dates a signature, or `of`, with this clock offset."""
-        authority = Certificate('time', root, valid=ALWAYS, purpose=x509.OID_TIME_STAMPING)
+        authority = Certificate('stamper', root, valid=ALWAYS, purpose=x509.OID_TIME_STAMPING)
         clock = self.clock()
 
         def stamp(signature):

@@ -4,6 +4,7 @@ import { Link } from '../../components/Link';
 import { FilterField, Tabs } from '../../components/navigation';
 import { Async } from '../../components/states';
 import { useDebounced, useTitle } from '../../lib/hooks';
+import { paths } from '../../lib/paths';
 import { useQuery } from '../../lib/query';
 import { changedQuery, useLocation } from '../../lib/router';
 import { KeyTable } from './KeyTable';
@@ -30,6 +31,9 @@ export function AdminPage({ section }: { section: string }) {
           <h1>Access</h1>
           <p class="subtitle">The sessions and API keys of all users. A revocation holds on every node at once.</p>
         </div>
+        <Link class="button" to={paths.trustedKeys}>
+          <Icon name="signature" /> Trusted keys
+        </Link>
       </div>
       <Tabs label="Access" tabs={tabs} />
       <div class="card" aria-busy={listing.loading}>
