@@ -26,12 +26,13 @@ node::Options with_scans() {
 }
 
 scan::Finding finding(std::string id, Severity severity = Severity::high, std::string fixed = "2") {
-  return {.id = std::move(id),
-          .severity = severity,
-          .title = "A flaw",
-          .description = "",
-          .reference = "",
-          .packages = {{.name = "openssl", .path = "lib", .installed_version = "1", .fixed_version = std::move(fixed)}}};
+  return {
+      .id = std::move(id),
+      .severity = severity,
+      .title = "A flaw",
+      .description = "",
+      .reference = "",
+      .packages = {{.name = "openssl", .path = "lib", .installed_version = "1", .fixed_version = std::move(fixed)}}};
 }
 
 Names ids_of(const Findings& findings) {
@@ -65,7 +66,7 @@ class Scans : public ::testing::Test, public SearchFixture {
     const std::string bytes = scan::encode_report(report);
     scan::ResultRecord record;
     record.summary.emplace().counts = scan::count_findings(report);
-    record.summary->report = {.digest = digest(bytes), .size = bytes.size(), .manifest = digest("keeper")};
+    record.summary->report = {.digest = digest(bytes), .size = bytes.size(), .manifest = digest("manifest")};
     store(manifest, record);
   }
   // `findings` must be sorted by id. Returns `manifest`.
