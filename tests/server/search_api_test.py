@@ -6,6 +6,7 @@ import pathlib
 import socket
 import tempfile
 import unittest
+from unittest import mock
 
 import hansa_testing as ht
 import search_catalog as sc
@@ -82,7 +83,8 @@ class Queries(unittest.TestCase):
                     'Title': 'App', 'Description': 'Takes and tracks orders', 'Vendor': 'Example Corp', 'Authors': 'Ada',
                     'Licenses': 'Apache-2.0', 'Source': 'https://example.org/app', 'Labels': '', 'IsDeletable': True,
                     'Documentation': 'https://example.org/docs', 'LastPullTimestamp': None, 'IsSigned': True,
-                    'SignatureInfo': [{'Tool': 'notation', 'IsTrusted': False, 'Author': ''}]}
+                    'SignatureInfo': [{'Tool': 'notation', 'IsTrusted': False, 'Author': '', 'KeyName': '', 'Digest': mock.ANY,
+                                       'Status': 'DISABLED', 'Reason': 'the registry does not verify signatures'}]}
         self.assertEqual({key: image[key] for key in expected}, expected)
         self.assertEqual([row['ArtifactType'] for row in image['Referrers']], [sc.SBOM, sc.REPORT])
         [manifest] = image['Manifests']

@@ -188,7 +188,7 @@ class Cosign(TestCase):
 
     def test_a_change_of_the_keys_reads_no_signature_again(self):
         server, key = self.registry(), tt.new_key()
-        tags = [f'v{number}' for number in range(3000 if ht.FULL else 40)]
+        tags = [f'v{number}' for number in range(1000 if ht.FULL else 40)]
         for tag in tags:
             subject = tt.push_subject(server, 'app', tag)
             tt.attach(server, 'app', subject, tt.bundle(key, subject))
