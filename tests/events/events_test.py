@@ -14,6 +14,7 @@ import cluster_testing as ct
 import event_sinks as es
 import hansa_testing as ht
 import mirror_testing as mt
+import scan_testing as st
 
 AGENT = {'Content-Type': ht.OCI_MANIFEST, 'User-Agent': 'tester/1'}
 
@@ -157,6 +158,14 @@ class Sinks(ht.TestCase):
         nats.wait('app', 2)
         self.assertNotIn('hunter2', node.log())
 
+    def test_nats_sink_logs_in_with_a_credentials_file(self):
+        file = self.directory / 'user.creds'
+        settings, login = es.nats_operator(file)
+        nats = self.enterContext(es.NatsReceiver(self.directory, settings, login)).start()
+        self.node(nats.sink(credentials={'file': str(file)}), nats.sink()).push_image('app', 'v1')
+        nats.wait('app', 2)
+        self.wait_for_failures(1)
+
     def test_nats_sink_reconnects_and_does_not_delay_the_stop(self):
         nats = self.enterContext(es.NatsReceiver(self.directory))
         node = self.node(nats.sink(timeout='1h'))
@@ -224,3 +233,32 @@ class Sinks(ht.TestCase):
                              {'name': 'app', 'reference': tag, 'digest': digest, 'mediaType': ht.OCI_MANIFEST,
                               'manifest': manifest.decode()})
         self.assertEqual(http.of('old'), [])
+
+
+class OtherFeatures(ht.TestCase):
+    def node(self, config):
+        self.http = self.enterContext(es.HttpReceiver()).start()
+        ht.merge(config, es.config(self.http.sink()))
+        return self.server(config=config)
+
+    def test_push_that_lint_refuses_has_its_event(self):
+        node = self.node({'extensions': {'lint': {'enable': True, 'mandatoryAnnotations': ['owner']}}})
+        config = json.dumps({'architecture': 'amd64', 'os': 'linux'}).encode()
+        node.push_blob('app', config)
+        body = json.dumps(ct.manifest_of(config, []))
+        self.assertEqual(node.request('PUT', '/v2/app/manifests/v1', body, AGENT).status, 400)
+        event, = self.http.wait('app', 1)
+        self.assertEqual(event['type'], 'zotregistry.image.lint_failed')
+        self.assertEqual(event['data'], {'name': 'app', 'reference': 'v1', 'digest': ht.sha256(body.encode()),
+                                         'mediaType': ht.OCI_MANIFEST, 'manifest': body,
+                                         'request': {'addr': '127.0.0.1', 'method': 'PUT', 'useragent': 'tester/1'}})
+
+    def test_scan_has_its_event(self):
+        trivy = st.Wrapper(self.directory / 'wrapper')
+        trivy.behave(st.Wrapper.CLEAN)
+        node = self.node(st.config(path=str(trivy.path)))
+        st.push_databases(node)
+        digest = st.push_image(node, 'app', 'v1')
+        event = self.http.wait('app', 3, st.SCAN_SECONDS)[-1]
+        self.assertEqual((event['type'], event['data']['digest']), ('zotregistry.image.scanned', digest))
+        self.assertEqual((event['data']['summary']['count'], event['data']['summary']['maxSeverity']), (0, 'NONE'))

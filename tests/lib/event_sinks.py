@@ -1,4 +1,6 @@
 """Receivers of events: an HTTP server, and a real nats-server with a subscriber."""
+import base64
+import binascii
 import collections
 import contextlib
 import http.server
@@ -9,6 +11,9 @@ import socket
 import ssl
 import subprocess
 import threading
+
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ed25519
 
 import hansa_testing as ht
 
@@ -80,6 +85,38 @@ class HttpReceiver(Receiver, contextlib.AbstractContextManager):
             self.server.shutdown()
             self.server.server_close()
             self.server = None
+
+
+class NatsKey:
+    """An Ed25519 key in the encoding of NATS. `role` is O (operator), A (account) or U (user)."""
+
+    def __init__(self, role):
+        def encode(data):
+            return base64.b32encode(data + binascii.crc_hqx(data, 0).to_bytes(2, 'little')).decode().rstrip('=')
+        seed, letter = os.urandom(32), ord(role) - ord('A')
+        self.key = ed25519.Ed25519PrivateKey.from_private_bytes(seed)
+        public = self.key.public_key().public_bytes(serialization.Encoding.Raw, serialization.PublicFormat.Raw)
+        self.name = encode(bytes([letter << 3]) + public)
+        self.seed = encode(((ord('S') - ord('A')) << 11 | letter << 6).to_bytes(2, 'big') + seed)
+
+    def issue(self, subject, kind, **claims):
+        def encode(data):
+            return base64.urlsafe_b64encode(data).decode().rstrip('=')
+        payload = {'iss': self.name, 'sub': subject.name, 'iat': 1, 'nats': {'type': kind, 'version': 2, **claims}}
+        text = '.'.join(encode(json.dumps(part).encode()) for part in [{'typ': 'JWT', 'alg': 'ed25519-nkey'}, payload])
+        return f'{text}.{encode(self.key.sign(text.encode()))}'
+
+
+def nats_operator(file):
+    """Writes the credentials file of a user. Returns the settings of a server that accepts it, and another login."""
+    operator, account, user, other = map(NatsKey, 'OAUU')
+    unlimited = {'subs': -1, 'data': -1, 'payload': -1}
+    file.write_text(f'-----BEGIN NATS USER JWT-----\n{account.issue(user, "user", **unlimited)}\n'
+                    f'------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n{user.seed}\n'
+                    '------END USER NKEY SEED------\n')
+    settings = {'operator': operator.issue(operator, 'operator'), 'resolver': 'MEMORY',
+                'resolver_preload': {account.name: operator.issue(account, 'account', limits=unlimited | {'conn': -1})}}
+    return settings, {'jwt': account.issue(other, 'user', bearer_token=True, **unlimited)}
 
 
 class NatsReceiver(Receiver, contextlib.AbstractContextManager):
