@@ -28,8 +28,10 @@ class DockerRegistry(ht.Server):
             'version': '0.1', 'log': {'level': 'error', 'accesslog': {'disabled': True}},
             'storage': storage, 'http': {'addr': f'127.0.0.1:{self.port}'},
             **({'auth': self.config['auth']} if 'auth' in self.config else {})}))
+        # Its S3 driver does not start while this variable is set.
+        environment = {name: value for name, value in os.environ.items() if name != 'AWS_CA_BUNDLE'}
         with open(self.log_file, 'ab') as log:
-            self.process = subprocess.Popen([program, 'serve', self.config_file], stdout=log, stderr=log)
+            self.process = subprocess.Popen([program, 'serve', self.config_file], stdout=log, stderr=log, env=environment)
         ht.wait_for(self.answers, ht.START_SECONDS, 'docker-registry answers')
 
     def answers(self):
