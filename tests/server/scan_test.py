@@ -270,7 +270,7 @@ class StandInTest(ScanCase):
         garbage = server.push_blob('app', b'newer than the report')
 
         def is_collected(name):
-            self.command(server, 'gc', 'run')
+            self.command(server, 'gc')
             return not any((server.root / 'blobs').rglob(name.removeprefix('sha256:')))
         self.wait(lambda: is_collected(garbage), 'garbage is collected')
         self.assertEqual(ids(st.result(server, 'app', 'v1')), ['X-1'])
