@@ -159,8 +159,9 @@ io::Task<Result<std::string>> ScanExtension::run_verb(std::string verb) {
 
 std::vector<api::Route> ScanExtension::routes() {
   if (!parts_) return {};
-  return {{http::Method::get, "/v2/{name}/_hansa/scan/{reference}", api::Need::read,
-           std::bind_front(&ScanExtension::get_result, this)}};
+  return {{.pattern = "/v2/{name}/_hansa/scan/{reference}",
+           .need = api::Need::read,
+           .handler = std::bind_front(&ScanExtension::get_result, this)}};
 }
 
 io::Task<Result<http::Response>> ScanExtension::get_result(api::Call& call) {

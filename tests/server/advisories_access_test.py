@@ -61,6 +61,7 @@ FEATURE_ROUTES = [
     ('GET POST', '/v2/_zot/ext/search', 'login'), ('PUT', '/v2/_zot/ext/userprefs', 'its own'),
     ('GET', '/v2/_zot/ext/mgmt', 'nothing'), ('GET', '/v2/_hansa/assets/', 'nothing'), ('GET', '/v2/_hansa/me', 'login'),
     ('GET', '/v2/_hansa/mirrors', 'metrics'), ('GET', '/v2/_hansa/gc', 'metrics'),
+    ('GET', '/v2/{name}/_hansa/scan/{reference}', 'its own'),
 ]
 RIGHTS = {'guest': [], 'reader': ['read'], 'creator': ['create'], 'updater': ['update'], 'deleter': ['delete'],
           'puller': ['read', 'create'], 'owner': ht.ALL_ACTIONS, 'watcher': []}
@@ -124,7 +125,8 @@ class Matrix(ht.TestCase):
                 other_routes.update(pattern or path for pattern, path in found)
         self.assertEqual(other_routes - {pattern for _, pattern, *_ in ROUTES}, {path for _, path, _ in FEATURE_ROUTES},
                          'a route is missing from FEATURE_ROUTES')
-        # This server lacks the routes that have their own tests in tokens_test.py and search_api_test.py.
+        # This server lacks the routes that have their own tests in tokens_test.py, search_api_test.py and
+        # scan_test.py.
         features = [(method, path, path, need) for methods, path, need in FEATURE_ROUTES if need != 'its own'
                     for method in methods.split()]
         for method, _, path, need in ROUTES + features:

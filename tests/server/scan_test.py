@@ -267,12 +267,16 @@ class StandInTest(ScanCase):
         self.assertIn('failed to find trivy', server.log())
         self.assertIn('no trivy', self.command(server, 'scan', 'status'))
         self.assertEqual(server.request('DELETE', f'/v2/copy/manifests/{digest}').status, 202)
-        garbage = server.push_blob('app', b'newer than the report')
+        # This manifest is untagged like that of the report, and newer.
+        manifest, blobs = st.image(seed=1)
+        st.push(server, 'app', None, manifest, blobs)
+        garbage = ht.sha256(blobs[1])
 
         def is_collected(name):
             self.command(server, 'gc')
             return not any((server.root / 'blobs').rglob(name.removeprefix('sha256:')))
         self.wait(lambda: is_collected(garbage), 'garbage is collected')
+        self.assertTrue(report.exists())
         self.assertEqual(ids(st.result(server, 'app', 'v1')), ['X-1'])
         self.assertEqual(server.request('DELETE', f'/v2/app/manifests/{digest}').status, 202)
         self.wait(lambda: is_collected(blob), 'the report is collected')
