@@ -240,6 +240,7 @@ io::Task<void> serve_connection(int connection, AdminServices& services) {
   auto read = [fd = socket.get()] { return read_command(fd); };
   const std::string command = co_await io::blocking(io::Pool::metadata, std::move(read));
   if (command.starts_with(read_verb)) {
+    if (command.ends_with(snapshot_request)) services.log.info("received an admin command", {{"command", command}});
     co_return co_await answer_read(socket.get(), command.substr(read_verb.size()), *services.backup_source);
   }
   std::string answer = "error unknown command \"" + command + "\"\n";

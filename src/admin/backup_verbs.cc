@@ -18,7 +18,6 @@
 namespace hansa::admin {
 namespace {
 
-constexpr std::string_view snapshot_request = "snapshot";
 constexpr std::string_view data_prefix = "data ";
 constexpr std::size_t frame_bytes = 256 * KiB;
 constexpr std::size_t max_frame_line = 8 * KiB;

@@ -18,6 +18,7 @@
 namespace hansa::admin {
 
 inline constexpr std::string_view read_verb = "read ";
+inline constexpr std::string_view snapshot_request = "snapshot";
 
 // Answers on `connection`, which stays open. `request` is the text after the verb.
 io::Task<void> answer_read(int connection, std::string request, backup::Source& source);

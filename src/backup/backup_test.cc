@@ -207,6 +207,15 @@ TEST_F(BackupTest, RetentionKeepsTheOrderOfPushesAcrossTwoRestores) {
   EXPECT_EQ(tags_after_keeping(2), (std::vector<std::string>{"w", "x"}));
 }
 
+// Otherwise the times of earlier pulls would lie in the future, and retention would rank them above new ones.
+TEST_F(BackupTest, GcClockContinuesFromTheBackup) {
+  Fixture from;
+  from.ticks(20);
+  ASSERT_TRUE(back_up_from(from));
+  const auto clock_of = [](Fixture& fixture) { return fixture.node->catalog().snapshot()->measured_now().value(); };
+  EXPECT_GE(clock_of(*restored()), clock_of(from));
+}
+
 TEST_F(BackupTest, ImageThatIsDeletedAndCollectedDuringTheBackupIsInIt) {
   Fixture from;
   const std::string image = from.push_image("app", "v1", {"one"});
