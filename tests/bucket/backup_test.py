@@ -1,10 +1,13 @@
 """Tests `hansa backup` and `hansa restore` with buckets as the registry's storage and as the destination."""
 import json
+import os
 import signal
+import unittest.mock
 
 import backup_testing as bk
 import bucket_testing as bt
 import cluster_testing as ct
+import external_etcd
 import hansa_testing as ht
 import store_proxy
 import store_servers
@@ -87,23 +90,27 @@ class Backup(bt.TestCase):
     def test_objects_stay_while_a_backup_runs(self):
         server = self.server(config=self.store.config(**bk.FAST_GC))
         client = bt.client(server)
-        image = client.push_image('app', 'v1', layers=1, layer_size=1234)
+        image = client.push_image('app', 'v1', layers=24)
         proxy = self.proxy()
         backup = bk.url_of(bt.Store(), proxy.url)
 
-        def is_lookup(request):
-            return request.kind == 'HEAD' and '/blobs/' in request.path
-        with proxy.failing(store_proxy.only(is_lookup, store_proxy.hang)):
-            command = self.blocked(proxy, is_lookup, 'backup', backup, server.config_file)
+        def is_blob(request):
+            return '/blobs/' in request.path
+
+        def delay(handler, request):  # Shorter than the time limit of a request, so the backup is only slow.
+            handler.server.healthy.wait(10)
+            handler.relay(request)
+        with proxy.failing(store_proxy.only(is_blob, delay)):
+            command = self.blocked(proxy, is_blob, 'backup', backup, server.config_file)
             client.expect(202, 'DELETE', f'/v2/app/manifests/{image[0]}')
-            unreferenced = 'nothing references ' + image[1][1]
-            self.assertTrue(ct.tool.wait_until(
-                lambda: unreferenced in bt.hansa(server, 'gc', '--dry-run', check=False).stdout, bk.SECONDS, pause=0.5))
+
+            def is_unreferenced():
+                lines = bt.hansa(server, 'gc', '--dry-run', check=False).stdout
+                return command.poll() is not None or all(f'nothing references {blob}' in lines for blob in image[1])
+            self.assertTrue(ct.tool.wait_until(is_unreferenced, bk.SECONDS, pause=0.5))
             ht.wait_for(lambda: bt.hansa(server, 'gc', check=False).returncode == 0, bk.SECONDS, 'a collection')
         self.assertEqual(command.wait(bk.SECONDS), 0, command.output.read_text())
-        restored = ht.Server(self.directory / 'restored')
-        self.addCleanup(restored.stop)
-        restored.config_file.write_text(json.dumps(restored.config))
+        restored = bk.prepared_server(self)
         hansa('restore', backup, restored.config_file)
         restored.start()
         bt.pull(bt.client(restored), 'app', 'v1', image)
@@ -121,3 +128,37 @@ class Backup(bt.TestCase):
         self.assertEqual(command.wait(bk.SECONDS), 0, command.output.read_text())
         server.start()
         bt.pull(bt.client(server), 'app', 'v1', image)
+
+    def check_destination(self, place, config=None):
+        """Backs up twice with a prune in between, and restores with `config`, which defaults to local disk."""
+        source = self.server('source')
+        bt.client(source).push_image('app', 'v1')
+        bt.hansa(source, 'backup', place)
+        image = bt.client(source).push_image('app', 'v2', layers=1, layer_size=9 * bt.MIB)
+        self.assertIn('removed 1 generation and 1 file', bt.hansa(source, 'backup', '--keep', '1', place).stdout)
+        restored = bk.prepared_server(self, config=config)
+        bt.hansa(restored, 'restore', place)
+        restored.start()
+        bt.pull(bt.client(restored), 'app', 'v2', image)
+        return restored
+
+    def test_gcs_as_the_destination(self):
+        self.enterContext(unittest.mock.patch.dict(os.environ, STORAGE_EMULATOR_HOST=bt.server_url('gcs')))
+        self.check_destination(f'gs://{store_servers.BUCKET}/{bt.new_directory()}')
+
+    def test_azure_as_the_destination(self):
+        place = self.directory / 'place.json'
+        place.write_text(json.dumps({'storage': {'rootDirectory': '/unused', 'storageDriver': {
+            'name': 'azure', 'container': store_servers.BUCKET, 'rootdirectory': bt.new_directory(),
+            'accountname': store_servers.AZURE_ACCOUNT, 'accountkey': store_servers.AZURE_KEY,
+            'serviceurl': f'{bt.server_url("azure")}/{store_servers.AZURE_ACCOUNT}'}}}))
+        self.check_destination(place)
+
+    def test_bucket_with_its_metadata_in_etcd(self):
+        ct.TestCase.setUpClass()
+        etcd = external_etcd.ExternalEtcdCluster(self.directory / 'etcd', nodes=1)
+        self.addCleanup(etcd.stop)
+        etcd.start_etcds()
+        metadata = {'metadata': {'etcd': {'endpoints': [etcd.nodes[0].etcd_url('etcd')]}}, 'stopDelay': '0s'}
+        restored = self.check_destination(self.directory / 'first', self.store.config() | {'cluster': metadata})
+        self.assertIn('2 tags', bt.hansa(restored, 'backup', self.directory / 'second').stdout)

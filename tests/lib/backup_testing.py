@@ -1,4 +1,5 @@
 """Helpers for tests of `hansa backup` and `hansa restore`."""
+import json
 import subprocess
 import time
 import urllib.parse
@@ -33,6 +34,14 @@ def background(test, *words):
     test.addCleanup(process.wait)
     test.addCleanup(process.kill)
     return process
+
+
+def prepared_server(test, name='restored', **options):
+    """Returns an ht.Server that has a configuration file but was not started."""
+    server = ht.Server(test.directory / name, **options)
+    test.addCleanup(server.stop)
+    server.config_file.write_text(json.dumps(server.config))
+    return server
 
 
 def url_of(store, endpoint=None):

@@ -4,6 +4,8 @@ import os
 import shutil
 import stat
 
+import pytest
+
 import backup_testing as bk
 import bucket_testing as bt
 import hansa_testing as ht
@@ -18,11 +20,7 @@ class Case(ht.TestCase):
         self.backup = self.directory / 'backup'
 
     def prepared(self, name='restored', **options):
-        """Returns a server that has a configuration file but was not started."""
-        server = ht.Server(self.directory / name, **options)
-        self.addCleanup(server.stop)
-        server.config_file.write_text(json.dumps(server.config))
-        return server
+        return bk.prepared_server(self, name, **options)
 
     def restored(self, *flags, **options):
         server = self.prepared(**options)
@@ -166,3 +164,50 @@ class BadInput(Case):
         self.assertIn('no server is running', refusal('backup', self.backup, self.prepared().config_file))
         self.assertIn('s3://', refusal('backup', 'ftp://host/backup', config))
         self.assertNotIn('hunter2', refusal('backup', 's3://bucket/backup?accesskey=a&secretkey=hunter2', config))
+
+
+@pytest.mark.nightly
+@pytest.mark.release_only
+class Scale(Case):
+    TAGS = 1_000_000
+    MEMORY = 300 * bt.MIB
+
+    def add_tags(self, digest):
+        """Appends tags to the first generation, because pushing them would take too long."""
+        path = self.backup / 'generations/000001.json'
+        generation = json.loads(path.read_text())
+        value = json.dumps({'f': 1, 'op': 'test', 'd': digest, 'mt': ht.OCI_MANIFEST})
+        for first in range(0, self.TAGS, 10_000):
+            keys = (f'tag/app:t{number:07}' for number in range(first, first + 10_000))
+            segment = ''.join(f'r 9 {len(key)} {len(value)}\n{key}{value}\n' for key in keys).encode()
+            file = self.backup / bk.file_of(ht.sha256(segment))
+            file.parent.mkdir(exist_ok=True)
+            file.write_bytes(segment)
+            generation['segments'].append(ht.sha256(segment))
+        del generation['checksum']
+        checksum = ht.sha256(json.dumps(generation, sort_keys=True, separators=(',', ':')).encode())
+        path.write_text(json.dumps(generation | {'checksum': checksum}))
+
+    def assert_bounded(self, *words):
+        command = bk.background(self, *words)
+        _, status, usage = os.wait4(command.pid, 0)
+        self.assertEqual(status, 0, command.output.read_text())
+        print(words[0], f'{usage.ru_maxrss // 1024} MiB, {usage.ru_utime:.1f} s', command.output.read_text())
+        self.assertTrue(usage.ru_maxrss * 1024 < self.MEMORY or ht.is_sanitized(), usage.ru_maxrss)
+        return command.output.read_text()
+
+    def test_memory_does_not_grow_with_the_tags_and_a_second_backup_adds_little(self):
+        source = self.server()
+        digest = source.push_image('app', 'a')
+        bt.hansa(source, 'backup', self.backup)
+        self.add_tags(digest)
+        server = self.prepared()
+        self.assert_bounded('restore', self.backup, server.config_file)
+        server.start()
+        again = self.directory / 'again'
+        self.assertIn(f'{self.TAGS + 1} tags', self.assert_bounded('backup', again, server.config_file))
+        self.assertTrue(ht.resident(server.process.pid, 'VmHWM') < self.MEMORY or ht.is_sanitized())
+        files = set(again.glob('blobs/*/*/*'))
+        server.push_manifest('app', 't0005000x', server.request('GET', '/v2/app/manifests/a').body)
+        self.assert_bounded('backup', '--keep', '1', again, server.config_file)
+        self.assertLess(len(set(again.glob('blobs/*/*/*')) - files), 5)
