@@ -29,8 +29,8 @@ def sbom(release, digest, contained):
     """Returns the bill of materials of a package, in CycloneDX 1.5."""
     package = {'type': 'application', 'name': 'hansa', 'version': release.version, 'bom-ref': 'hansa',
                'licenses': [{'license': {'id': 'Apache-2.0'}}], 'hashes': [{'alg': 'SHA-256', 'content': digest}]}
-    libraries = [{'type': 'library', 'name': part.name, 'version': part.version, 'purl': part.purl, 'bom-ref': part.purl}
-                 for part in sorted(contained)]
+    libraries = [{'type': 'library', 'name': part.name, 'version': part.version, 'purl': part.purl,
+                  'bom-ref': part.purl} for part in sorted(contained)]
     # Scanners match Debian packages against advisories only if the system is named.
     system = {'type': 'operating-system', 'name': 'debian', 'version': '12', 'bom-ref': 'debian'}
     debian = [part.purl for part in sorted(contained) if part.source]

@@ -136,7 +136,7 @@ def notices(components):
     tree = licences(components)
     for file in pathlib.Path('/usr/share/common-licenses').iterdir():
         tree.file(f'common-licenses/{file.name}', file)
-    tree.file('README', 'The libraries in this package are unmodified files of Debian 12. Each release has an archive of\n'
-                        'their sources, which are also at https://snapshot.debian.org under these names:\n\n' +
+    tree.file('README', 'The libraries in this package are unmodified files of Debian 12. Each release has an\n'
+                        'archive of their sources, which are also at https://snapshot.debian.org:\n\n' +
               sources(components))
     return tree

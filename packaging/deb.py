@@ -13,7 +13,8 @@ CONFIGURATION = 'etc/hansa/config.json'
 
 def maintainer():
     """Honours the variables of Debian's own tools."""
-    return f'{os.environ.get("DEBFULLNAME", "Hansa maintainers")} <{os.environ.get("DEBEMAIL", "maintainers@hansa.example")}>'
+    name = os.environ.get('DEBFULLNAME', 'Hansa maintainers')
+    return f'{name} <{os.environ.get("DEBEMAIL", "maintainers@hansa.example")}>'
 
 
 def changelog(release):

@@ -110,7 +110,8 @@ def add_layer(layout, tree, file, time, level):
     """Returns the layer's descriptor, and the digest of its uncompressed content."""
     with file.open('wb') as output, compressing(packed := Hashing(output), level) as stream:
         tree.write_tar(plain := Hashing(stream), time)
-    descriptor = {'mediaType': f'{MEDIA_TYPE}.layer.v1.tar+gzip', 'digest': packed.digest(), 'size': file.stat().st_size}
+    descriptor = {'mediaType': f'{MEDIA_TYPE}.layer.v1.tar+gzip', 'digest': packed.digest(),
+                  'size': file.stat().st_size}
     layout.file(blob_path(descriptor), file)
     return descriptor, plain.digest()
 

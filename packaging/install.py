@@ -28,7 +28,8 @@ def support_files(release, prefix):
     tree.file('share/man/man1/hansa.1.gz', compressed(manual.manual_page(root, release)))
     tree.file('share/bash-completion/completions/hansa', completions.bash(root))
     # Debian's zsh has a directory of its own for packages.
-    tree.file(f'share/zsh/{"vendor-completions" if prefix == "/usr" else "site-functions"}/_hansa', completions.zsh(root))
+    functions = 'vendor-completions' if prefix == '/usr' else 'site-functions'
+    tree.file(f'share/zsh/{functions}/_hansa', completions.zsh(root))
     tree.file('share/fish/vendor_completions.d/hansa.fish', completions.fish(root))
     tree.file('share/doc/hansa/examples/config.json', configuration())
     tree.file('share/doc/hansa/LICENSE', ROOT / 'LICENSE')
