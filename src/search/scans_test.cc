@@ -10,7 +10,6 @@
 #include "node/components.h"
 #include "scan/results/records.h"
 #include "search/index_writer.h"
-#include "search/report_indexer.h"
 #include "search/testing/fixture.h"
 
 namespace hansa::search::testing {
@@ -169,8 +168,9 @@ TEST_F(Scans, ResultAppliesToEveryRepositoryAndIsReplacedByTheNextScan) {
   ASSERT_TRUE(disk.remove(index_path));
   run_for(std::chrono::seconds(3));
   EXPECT_EQ(affected("C").page.total, 3U);
-  run_for(report_pruning_interval + std::chrono::seconds(3));
-  EXPECT_EQ(affected("C").page.total, 3U);
+  restart();
+  run_for(std::chrono::seconds(3));
+  EXPECT_EQ(affected("C").page.total, 3U) << "the pruning after a start must keep the reports in use";
 }
 
 TEST_F(Scans, UnreadableRepositoryAffectsNoListAndNoCount) {
