@@ -104,10 +104,10 @@ class Quotas(Case):
         self.assertEqual([self.push('app', 'v1', pt.index_of(late)), self.push('app', None, late)], [201, 413])
 
     def test_routes_do_not_inherit_the_limit_and_imports_are_not_refused(self):
-        digest = ht.make_layout(self.directory / 'zot/imported')
+        digest = ht.make_layout(self.directory / 'zot/old')
         routes = {'/free': {}, '/large': {'maxRepoBytes': 3000}}
         self.registry = self.server(root=self.directory / 'zot', config={'storage': {'maxRepoBytes': 1000, 'subPaths': routes}})
-        self.assertEqual(ht.sha256(self.registry.request('GET', '/v2/imported/manifests/v1').body), digest)
+        self.assertEqual(ht.sha256(self.registry.request('GET', '/v2/old/manifests/v1').body), digest)
         for size, expected in [(2000, [413, 201, 201]), (4000, [413, 413, 201])]:
             self.assertEqual([self.push(name, 'v1', self.stage(name, b'x' * size)) for name in ('app', 'large/app', 'free/app')],
                              expected)
