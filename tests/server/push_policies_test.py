@@ -1,6 +1,7 @@
 """Tests lint, quotas and immutable tags on one node. tests/cluster/policy_races_test.py has the races."""
 import json
 
+import event_sinks
 import hansa_testing as ht
 import policy_testing as pt
 import real_clients
@@ -39,6 +40,15 @@ class Lint(Case):
         self.assertEqual(self.registry.request('GET', '/v2/app/manifests/bad').status, 404)
         foreign = pt.put(self.registry, 'other', 'v1', self.stage('app', config=labelled))
         self.assertEqual(pt.error_of(foreign)['code'], 'MANIFEST_BLOB_UNKNOWN', 'the labels of "app" are not revealed')
+
+    def test_a_refusal_is_one_event(self):
+        with event_sinks.HttpReceiver() as receiver:
+            receiver.start()
+            self.registry = self.server(config={'extensions': event_sinks.config(receiver.sink())['extensions'] | self.LINT['extensions']})
+            self.assertEqual(self.push('app', None, self.stage('app'), '?tag=a&tag=b'), 400)
+            self.assertEqual(self.push('app', 'good', self.stage('app', annotations={'owner': '', 'licence': ''})), 201)
+            ht.wait_for(lambda: ('updated', 'good') in receiver.changes('app'), event_sinks.SECONDS, 'the later event')
+            self.assertEqual([tag for kind, tag in receiver.changes('app') if kind == 'lint_failed'], ['a'])
 
     def test_signatures_indexes_docker_manifests_and_repeated_pushes_pass(self):
         self.registry = self.server()
