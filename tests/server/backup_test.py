@@ -9,6 +9,7 @@ import pytest
 import backup_testing as bk
 import bucket_testing as bt
 import hansa_testing as ht
+import scan_testing
 from backup_testing import hansa, refusal
 
 UI = {'X-ZOT-API-CLIENT': 'zot-ui'}
@@ -96,6 +97,22 @@ class Generations(Case):
         ht.wait_for(lambda: summary(restored) == before, bk.SECONDS, f'the repository is shown as {before}')
         self.assertEqual(restored.request('GET', '/v2/app/manifests/v1', headers=session).status, 401)
         self.assertIn('Set-Cookie', restored.request('GET', '/v2/', headers=UI, user='ann').headers)
+
+    def test_scan_results_and_trusted_keys_are_restored(self):
+        config = scan_testing.config()
+        config['extensions']['trust'] = {'enable': True, 'cosign': True}
+        server = self.server(config=config)
+        key = self.directory / 'cosign.pub'
+        key.write_text(ht.run('openssl', 'pkey', '-pubout', '-in', ht.Certificates(self.directory / 'tls').key).stdout)
+        bt.hansa(server, 'trust', 'add', '--cosign', key, '--name', 'release')
+        scan_testing.push_databases(server)
+        scan_testing.push_image(server, 'app', 'v1')
+        before = scan_testing.wait_scanned(server, 'app', 'v1')
+        bt.hansa(server, 'backup', self.backup)
+
+        restored = self.restored(config=config)
+        self.assertEqual(scan_testing.wait_scanned(restored, 'app', 'v1'), before)  # Including the time of the scan.
+        self.assertIn('release', bt.hansa(restored, 'trust', 'list').stdout)
 
 
 class BadInput(Case):
