@@ -82,7 +82,6 @@ class Store final : public DiskBlobStore {
   }
 
  private:
-  // Returns the number of blobs linked.
   // The result of hashing a whole file.
   struct Hashed {
     // True if the content matches the digest.

@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "cluster/membership/members.h"
-
 #include "catalog/plan/format_plan.h"
+#include "cluster/membership/members.h"
 
 namespace hansa::cluster {
 namespace {
