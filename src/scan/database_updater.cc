@@ -17,6 +17,11 @@ constexpr io::Duration update_poll_interval = std::chrono::seconds(1);  // A pol
 constexpr io::Duration update_error_delay = std::chrono::seconds(15);
 constexpr std::size_t max_update_error_bytes = 1000;
 
+Result<Databases> databases_in_use(catalog::Catalog& catalog) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  return read_databases(view);
+}
+
 // Returns true if a check is due and no node is making one.
 Result<bool> should_lead_updates(catalog::Catalog& catalog, std::span<DatabaseUpdater> updaters) {
   bool any = false;
@@ -71,6 +76,9 @@ io::Task<Result<DatabaseUpdater::Fetched>> DatabaseUpdater::fetch(std::string& o
     ++ports_.statistics.downloads[static_cast<std::size_t>(kind_)];
     HANSA_CO_CHECK(co_await upload_blob(ports_, catalog::internal_repository(), layer.digest, *body));
   }
+  // Scans remove old versions too, but a registry may have no image to scan.
+  HANSA_CO_TRY(Databases in_use, databases_in_use(ports_.catalog));
+  HANSA_CO_CHECK(co_await workspace_.keep_only(std::move(in_use)));
   HANSA_CO_TRY(std::string updated_at, co_await workspace_.install(kind_, layer.digest));
   ports_.log.info(present ? "found no new trivy database" : "fetched a trivy database",
                   {{"database", to_string(kind_)}, {"digest", layer.digest.text()}, {"updated_at", updated_at}});

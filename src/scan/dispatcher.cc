@@ -166,8 +166,10 @@ io::Task<void> Dispatcher::scan(Target target) {
   if (!outcome && outcome.error().code != ErrorCode::cancelled) {
     ports_.log.error("failed to start or record a scan; pausing the scans of this node",
                      {{"digest", target.digest.text()}, {"error", outcome.error().message}});
-    paused_until_ = ports_.clock.monotonic() + dispatch_error_delay;
+    const io::MonotonicTime now = ports_.clock.monotonic();
+    if (now >= paused_until_) paused_until_ = now + pause_after_faults(++faults_);  // Concurrent scans count as one.
   }
+  if (outcome) faults_ = 0;
   if (!outcome || *outcome == RunOutcome::unfinished) defer(std::move(target), claim_poll_interval);
 }
 

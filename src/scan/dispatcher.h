@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -56,6 +57,7 @@ class Dispatcher {
   std::multimap<io::MonotonicTime, Target> deferred_;
   std::set<Target> is_deferred_;
   std::set<oci::Digest> running_;
+  std::uint32_t faults_ = 0;  // Consecutive pauses of this node.
   io::MonotonicTime paused_until_;
 };
 

@@ -136,7 +136,7 @@ io::Task<Result<void>> ScanRunner::store_failure(const Job& job, Error error) {
     after.failure = Failure{.reason = error.message,
                             .databases = job.basis.databases,
                             .options = job.basis.options,
-                            .attempts = failed_attempts(before, job.basis) + 1,
+                            .attempts = count_failure(before, job.basis),
                             .failed_ms = ports_.now_ms(),
                             .not_scannable = error.code == ErrorCode::unsupported};
     return draft_outcome(planning, job.claim, manifest, before, after, commit);

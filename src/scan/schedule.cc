@@ -14,6 +14,9 @@ constexpr milliseconds max_scan_retry = std::chrono::hours(1);
 // An idle registry on a bucket should make only a few writes per minute, and each check makes three.
 constexpr milliseconds first_check_retry = std::chrono::minutes(2);
 constexpr int check_retry_factor = 2;
+constexpr milliseconds first_fault_pause = std::chrono::seconds(10);
+constexpr int fault_pause_factor = 2;
+constexpr milliseconds max_fault_pause = std::chrono::minutes(30);
 
 std::int64_t retry_delay_ms(std::uint32_t failures, milliseconds first, int factor, milliseconds most) {
   milliseconds delay = first;
@@ -33,6 +36,11 @@ std::uint32_t failed_attempts(const catalog::Stored<ResultRecord>& result, const
   return failure && has_basis(*failure, basis) && result.mod > basis.retry ? failure->attempts : 0;
 }
 
+std::uint32_t count_failure(const catalog::Stored<ResultRecord>& result, const Basis& basis) {
+  const auto& failure = result.record.failure;
+  return failure && result.mod > basis.retry ? failure->attempts + 1 : 1;
+}
+
 std::optional<std::int64_t> next_scan(const catalog::Stored<ResultRecord>& result, const Basis& basis,
                                       std::uint32_t max_attempts) {
   const auto& [summary, failure] = result.record;
@@ -41,6 +49,10 @@ std::optional<std::int64_t> next_scan(const catalog::Stored<ResultRecord>& resul
   if (failure->not_scannable || attempts >= max_attempts) return std::nullopt;
   if (attempts == 0) return 0;
   return failure->failed_ms + retry_delay_ms(attempts, first_scan_retry, scan_retry_factor, max_scan_retry);
+}
+
+io::Duration pause_after_faults(std::uint32_t faults) {
+  return milliseconds(retry_delay_ms(faults, first_fault_pause, fault_pause_factor, max_fault_pause));
 }
 
 bool is_check_due(const catalog::Stored<DatabaseRecord>& database, const SourceFacts& facts, std::int64_t now_ms) {

@@ -25,9 +25,16 @@ struct Basis {
 
 // Returns the number of failed attempts that count against the next scan.
 std::uint32_t failed_attempts(const catalog::Stored<ResultRecord>& result, const Basis& basis);
+// Returns Failure::attempts for one more failure. Only the operator's request resets it, so a manifest that has used up
+// its attempts gets one for each new basis. Otherwise a few images that exceed the time limit could occupy the scanner.
+std::uint32_t count_failure(const catalog::Stored<ResultRecord>& result, const Basis& basis);
 // Returns when the manifest should be scanned, which may be in the past, or nullopt if it should not.
 std::optional<std::int64_t> next_scan(const catalog::Stored<ResultRecord>& result, const Basis& basis,
                                       std::uint32_t max_attempts);
+
+// Returns how long a node starts no scan after this number of consecutive faults of its own. The pause grows, because
+// each attempt on a disk that is too small reads a whole database and fills the disk again.
+io::Duration pause_after_faults(std::uint32_t faults);
 
 // What this node knows about the source of a database.
 struct SourceFacts {

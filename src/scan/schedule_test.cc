@@ -60,6 +60,24 @@ TEST(ScanSchedule, ANewDatabaseOrARequestResetsTheAttempts) {
   }
 }
 
+TEST(ScanSchedule, AManifestThatAlwaysFailsGetsOneAttemptForEachNewDatabase) {
+  Basis updated = current;
+  updated.databases = "new";
+  auto failed = failed_times(4);
+  failed.record.failure->attempts = count_failure(failed, updated);
+  failed.record.failure->databases = updated.databases;
+  EXPECT_EQ(next_scan(failed, updated, 4), std::nullopt);
+  updated.retry = 11;
+  EXPECT_EQ(count_failure(failed, updated), 1U);
+  EXPECT_EQ(count_failure(scanned_with("db", "options"), current), 1U);
+}
+
+TEST(ScanSchedule, ThePauseOfAFaultyNodeGrowsUpToALimit) {
+  EXPECT_EQ(pause_after_faults(1), std::chrono::seconds(10));
+  EXPECT_EQ(pause_after_faults(3), std::chrono::seconds(40));
+  EXPECT_EQ(pause_after_faults(1000), std::chrono::minutes(30));
+}
+
 class DatabaseSchedule : public testing::Test {
  protected:
   DatabaseSchedule() {

@@ -142,6 +142,12 @@ Result<void> Workspace::remove_databases_except(const Databases& databases) {
   return {};
 }
 
+io::Task<Result<void>> Workspace::keep_only(Databases databases) {
+  HANSA_CO_TRY(const auto permit, co_await preparing_.take(max_prepare_wait));
+  auto prune = [&] { return remove_databases_except(databases); };
+  co_return co_await io::blocking(io::Pool::disk, std::move(prune));
+}
+
 io::Task<Result<std::string>> Workspace::prepare(Databases databases) {
   HANSA_CO_TRY(const auto permit, co_await preparing_.take(max_prepare_wait));
   if (prepared_ != databases.fingerprint()) {

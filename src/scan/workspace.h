@@ -21,6 +21,8 @@ class Workspace {
   // Fails with ErrorCode::invalid if the archive is not a usable database.
   io::Task<Result<std::string>> install(DatabaseKind kind, oci::Digest archive);
 
+  // Removes all other unpacked databases.
+  io::Task<Result<void>> keep_only(Databases databases);
   // Returns a new directory with these databases below trivy_cache. They are hard links, so they stay while a later
   // call removes the databases that are no longer current.
   io::Task<Result<std::string>> prepare(Databases databases);

@@ -183,6 +183,15 @@ class StandInTest(ScanCase):
         self.assertEqual(st.wait_scanned(server, 'app', 'v1')['reason'], '')
         self.wait(lambda: self.metrics(server)['hansa_scan_failed_manifests'] == 0, 'the failure is gone')
 
+    def test_old_databases_do_not_fill_the_disk_of_a_registry_without_images(self):
+        server = self.scanner()
+        unpacked = server.root / '_scanner/databases'
+        first = unpacked / st.status(server.config_file)['databases']['vulnerabilities']['digest'][7:]
+        self.assertTrue(first.exists())
+        for month in (2, 3):
+            st.wait_databases(server.config_file, st.push_databases(server, updated=f'2030-0{month}-01T00:00:00Z'))
+        self.assertFalse(first.exists())
+
     def test_a_hanging_scanner_is_killed_with_its_children(self):
         server = self.scanner({'maxAttempts': 1}, timeout='3s')
         self.trivy.behave('sleep 600 & echo $! >$here/child; wait')

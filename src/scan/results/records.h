@@ -56,7 +56,7 @@ struct Failure {
   std::string reason;  // For clients that may read the image. It names no repository.
   std::string databases;
   std::string options;
-  std::uint32_t attempts = 0;  // With these databases and options.
+  std::uint32_t attempts = 0;  // Since the last success or request to retry.
   std::int64_t failed_ms = 0;
   bool not_scannable = false;  // Found only in the manifest's body, because its record omits the references.
 };
