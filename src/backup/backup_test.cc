@@ -298,6 +298,47 @@ TEST_F(BackupTest, PruneIsRefusedDuringABackup) {
   EXPECT_TRUE(action_ended_);
 }
 
+TEST_F(BackupTest, LaterBackupCannotOvertakeARunningOne) {
+  Fixture from;
+  from.push_image("app", "v1", {"one"});
+  const auto source = source_of(from);
+  bool tried = false;
+  bucket_.before = [&](std::string operation, std::string key) -> io::Task<Result<void>> {
+    if (operation == "put" && key == blob_key(digest("one")) && !std::exchange(tried, true)) {
+      const auto later = co_await back_up({*source, destination_, from.clock, from.random, progress_});
+      EXPECT_TRUE(fails_with(later, ErrorCode::conflict));
+    }
+    co_return Result<void>{};
+  };
+  EXPECT_EQ(back_up_from(from).value().generation.number, 1U);
+  EXPECT_TRUE(tried);
+}
+
+TEST_F(BackupTest, BackupsOfAnEmptyRegistryDoNotPruneTheLastImages) {
+  Fixture from;
+  from.push_image("app", "v1", {"one"});
+  ASSERT_TRUE(back_up_from(from));
+  Fixture empty(small_options(), 2);
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(back_up_from(empty));
+  ASSERT_TRUE(prune_to(empty, 1));
+  EXPECT_EQ(empty.run(destination_.generations()).value(), (std::vector<std::uint64_t>{1, 3}));
+  EXPECT_TRUE(has("one"));
+}
+
+TEST_F(BackupTest, LayerWithoutALinkIsCopiedAlthoughItsManifestIsNotLoaded) {
+  Fixture from;
+  const std::string inner = from.push_image("app", "", {"one"});
+  const std::string annotations = R"(,"annotations":{"a":")" + std::string(catalog::max_record_details, 'x') + "\"}";
+  ASSERT_TRUE(from.put("app", "outer", node::testing::image("{}", {inner}, annotations)));
+  ASSERT_TRUE(from.remove("app", digest(inner).text()));
+  ASSERT_TRUE(back_up_from(from));
+  const auto unloaded = restored("bucket");
+  ASSERT_FALSE(unloaded->node->catalog().snapshot()->unloaded(1).value().empty());
+  bucket_.objects.clear();
+  EXPECT_TRUE(back_up_from(*unloaded).value().missing.empty());
+  EXPECT_TRUE(has(inner));
+}
+
 TEST_F(BackupTest, BackupThatLostItsLockToAPruneAddsNoGeneration) {
   Fixture from;
   from.push_image("app", "v1", {"one"});

@@ -17,6 +17,7 @@ constexpr std::size_t lock_id_bytes = 8;
 constexpr std::size_t max_beat_bytes = 64;
 constexpr io::Duration beat_interval = std::chrono::seconds(5);
 constexpr io::Duration lock_poll_interval = std::chrono::seconds(1);
+constexpr int tie_break_beats = 3;
 
 }  // namespace
 
@@ -60,9 +61,8 @@ io::Task<Result<std::vector<std::string>>> DestinationLock::rivals() {
   std::vector<std::string> found;
   Storage::VisitKeys collect = [this, &found](std::vector<std::string> keys) -> io::Task<Result<void>> {
     for (std::string& key : keys) {
-      const bool excludes =
-          key.starts_with(prune_lock_prefix) || (kind_ == Kind::prune && key.starts_with(backup_lock_prefix));
-      if (excludes && key != key_ && !key.ends_with(beat_suffix)) found.push_back(std::move(key));
+      const bool is_lock = key.starts_with(prune_lock_prefix) || key.starts_with(backup_lock_prefix);
+      if (is_lock && key != key_ && !key.ends_with(beat_suffix)) found.push_back(std::move(key));
     }
     co_return Result<void>{};
   };
@@ -70,9 +70,17 @@ io::Task<Result<std::vector<std::string>>> DestinationLock::rivals() {
   co_return found;
 }
 
+// `beats` is the number of the rival's beats that were seen. Of two backups that start together, the one with the lower
+// key waits longer, so that they do not both give up.
+bool DestinationLock::yields_to(const std::string& rival, int beats) const {
+  if (kind_ == Kind::prune) return beats > 0;
+  return rival.starts_with(backup_lock_prefix) && beats >= (key_ < rival ? tie_break_beats : 1);
+}
+
 io::Task<Result<void>> DestinationLock::await_rivals() {
   struct Seen {
     std::string beat;
+    int beats = 0;
     io::Duration unchanged{};
   };
   std::map<std::string, Seen> seen;
@@ -85,11 +93,11 @@ io::Task<Result<void>> DestinationLock::await_rivals() {
       if (!read && read.error().code != ErrorCode::not_found) co_return read.error();
       const Seen now{.beat = read.value_or("")};
       Seen& before = seen.try_emplace(key, now).first->second;
-      if (before.beat != now.beat && kind_ == Kind::prune) {
-        co_return make_error(ErrorCode::conflict,
-                             "another command is writing to " + storage_.location("") + "; prune when it has finished");
+      if (before.beat != now.beat) before = {.beat = now.beat, .beats = before.beats + 1};
+      if (yields_to(key, before.beats)) {
+        co_return make_error(ErrorCode::conflict, "another command is writing to " + storage_.location("") +
+                                                      "; try again when it has finished");
       }
-      if (before.beat != now.beat) before = now;
       before.unchanged += lock_poll_interval;
       if (before.unchanged > lock_expiry) HANSA_CO_CHECK(co_await remove(key));
     }

@@ -1,6 +1,7 @@
 #include <atomic>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "backup/snapshot_writer.h"
 #include "backup/source.h"
@@ -10,11 +11,49 @@
 #include "jobs/task_leader.h"
 #include "node/components.h"
 #include "node/node.h"
+#include "registry/plane/whole_blob.h"
 
 namespace hansa::backup {
 namespace {
 
 constexpr std::size_t snapshot_id_bytes = 8;
+constexpr std::size_t max_unloaded_manifests = 1'000'000;
+
+// Blocks. Returns the blobs without a link that the manifest with this body references.
+Result<std::vector<BlobEntry>> unlinked_blobs_of(catalog::Catalog& catalog, const catalog::Snapshot::Unloaded& manifest,
+                                                 const std::string& body) {
+  std::vector<BlobEntry> unlinked;
+  const auto parsed = oci::parse_manifest(manifest.media_type, as_bytes(body));
+  if (!parsed) return unlinked;
+  HANSA_TRY(auto view, catalog.snapshot());
+  for (const catalog::ReferenceItem& item : catalog::references_of(*parsed)) {
+    if (!catalog::is_required(item.kind)) continue;
+    HANSA_TRY(const auto blob, view.blob(manifest.repository, item.descriptor.digest));
+    if (!blob || !blob->linked) unlinked.push_back({manifest.repository, item.descriptor.digest, item.descriptor.size});
+  }
+  return unlinked;
+}
+
+// Reads the bodies of the large manifests whose references the view lacks. The node of a command never loads them. A
+// body that is lost or damaged is skipped here, because its copy reports it as missing.
+io::Task<Result<UnlinkedBlobs>> find_unlinked_blobs(node::Node& node) {
+  std::vector<catalog::Snapshot::Unloaded> manifests;
+  {
+    HANSA_CO_TRY(auto view, node.catalog().snapshot());
+    HANSA_CO_TRY(manifests, view.unloaded(max_unloaded_manifests));
+  }
+  UnlinkedBlobs found;
+  for (const catalog::Snapshot::Unloaded& manifest : manifests) {
+    const auto body = co_await registry::read_whole_blob(node.components().plane, manifest.repository, manifest.digest,
+                                                         oci::max_manifest_size);
+    if (!body && body.error().code == ErrorCode::cancelled) co_return body.error();
+    if (!body) continue;
+    auto examine = [&node, &manifest, &body] { return unlinked_blobs_of(node.catalog(), manifest, *body); };
+    HANSA_CO_TRY(auto blobs, co_await io::blocking(io::Pool::maintenance, std::move(examine)));
+    if (!blobs.empty()) found[catalog::keys::manifest(manifest.repository, manifest.digest)] = std::move(blobs);
+  }
+  co_return found;
+}
 
 // Yields the Contents and then the file, and owns the task that pauses the sweep of blobs.
 class SnapshotStream final : public io::ByteSource {
@@ -82,12 +121,13 @@ class NodeSource final : public Source {
  private:
   // The file lets the read transaction end long before the reader has copied all blobs (T7).
   io::Task<Result<Contents>> buffer_snapshot(std::string path, std::unique_ptr<io::File>& file) {
+    HANSA_CO_TRY(const UnlinkedBlobs unlinked, co_await find_unlinked_blobs(node_));
     std::atomic<bool> cancelled = false;
     const auto write = [&]() -> Result<Contents> {
       HANSA_TRY(file, disk_.open(path, io::OpenMode::create_private));
       HANSA_CHECK(disk_.remove(path));
       HANSA_TRY(auto view, node_.catalog().snapshot());
-      return write_snapshot(view, *file, cancelled);
+      return write_snapshot(view, unlinked, *file, cancelled);
     };
     io::TaskContext& context = co_await io::current_context();
     auto written = io::wait_for<Result<Contents>>([&](io::Completion<Result<Contents>> done) -> io::Work {

@@ -57,7 +57,8 @@ io::Task<Result<PrunePlan>> plan_prune(Destination& destination, std::size_t kee
     const auto generation = co_await destination.read_generation(number);
     const bool recent = kept < keep;
     if (!generation && (recent || generation.error().code != ErrorCode::corrupt)) co_return generation.error();
-    const bool complete = generation && generation->missing == 0;
+    // After the loss of its disk a server starts empty, and a timer keeps backing it up.
+    const bool complete = generation && generation->missing == 0 && generation->contents.repositories != 0;
     if (!recent && (has_complete || !complete)) {
       plan.removed.push_back(number);
       continue;

@@ -14,8 +14,8 @@ struct PruneReport {
   std::uint64_t files = 0;
 };
 
-// Keeps the newest `keep` generations, and the newest one without missing blobs. Removes nothing if the metadata of one
-// of them is damaged. It may be interrupted at any point. REQUIRES: keep > 0.
+// Keeps the newest `keep` generations, and the newest one that has repositories and no missing blobs. Removes nothing
+// if the metadata of one of them is damaged. It may be interrupted at any point. REQUIRES: keep > 0.
 io::Task<Result<PruneReport>> prune(Destination& destination, std::size_t keep, io::Random& random,
                                     ProgressMeter& progress);
 

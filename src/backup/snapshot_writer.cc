@@ -13,7 +13,7 @@ constexpr std::size_t snapshot_page = 100;  // Records that are read and written
 // Turns records into entries.
 class EntryEncoder {
  public:
-  explicit EntryEncoder(catalog::Snapshot& view) : view_(view) {}
+  EntryEncoder(catalog::Snapshot& view, const UnlinkedBlobs& unlinked) : view_(view), unlinked_(unlinked) {}
 
   Result<void> add(const meta::KeyValue& record) {
     if (!is_backed_up(record.key)) return {};
@@ -54,7 +54,12 @@ class EntryEncoder {
   // A layer has no link if it was pushed as a manifest, and it outlives that manifest.
   Result<void> add_unlinked_blobs(const oci::RepositoryName& name, const oci::Digest& manifest) {
     HANSA_TRY(const auto references, view_.references(name, manifest));
-    if (!references) return {};
+    if (!references) {
+      const auto found = unlinked_.find(catalog::keys::manifest(name, manifest));
+      if (found == unlinked_.end()) return {};
+      for (const BlobEntry& blob : found->second) add_blob(blob);
+      return {};
+    }
     for (const oci::Digest& digest : references->blobs) {
       HANSA_TRY(const auto blob, view_.blob(name, digest));
       if (blob && !blob->linked) add_blob({name, digest, blob->size});
@@ -69,14 +74,16 @@ class EntryEncoder {
   }
 
   catalog::Snapshot& view_;
+  const UnlinkedBlobs& unlinked_;
   std::string text_;
   Contents contents_;
 };
 
 }  // namespace
 
-Result<Contents> write_snapshot(catalog::Snapshot& view, io::File& file, const std::atomic<bool>& cancelled) {
-  EntryEncoder encoder(view);
+Result<Contents> write_snapshot(catalog::Snapshot& view, const UnlinkedBlobs& unlinked, io::File& file,
+                                const std::atomic<bool>& cancelled) {
+  EntryEncoder encoder(view, unlinked);
   std::uint64_t offset = 0;
   for (std::string after;;) {
     if (cancelled) return make_error(ErrorCode::cancelled, "interrupted");

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <atomic>
+#include <map>
+#include <string>
+#include <vector>
 
 #include "backup/entry.h"
 #include "catalog/query/snapshot.h"
@@ -9,8 +12,12 @@
 
 namespace hansa::backup {
 
+// The blobs without a link that unloaded manifests reference (H15), by the key of the manifest's record.
+using UnlinkedBlobs = std::map<std::string, std::vector<BlobEntry>>;
+
 // Writes all entries except the Contents, which it returns. Blocks. Fails with ErrorCode::cancelled soon after
 // `cancelled` is set.
-Result<Contents> write_snapshot(catalog::Snapshot& view, io::File& file, const std::atomic<bool>& cancelled);
+Result<Contents> write_snapshot(catalog::Snapshot& view, const UnlinkedBlobs& unlinked, io::File& file,
+                                const std::atomic<bool>& cancelled);
 
 }  // namespace hansa::backup

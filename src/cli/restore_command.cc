@@ -157,8 +157,9 @@ Result<void> run_restore(const RestoreArguments& arguments, Logger& log) {
   HANSA_CHECK(check_machine(config));
   HANSA_CHECK(restore_content(arguments, config, log));
   HANSA_TRY(const std::string next, finish_deployment(config));
-  std::printf("%s\nUsers must log in again. API keys that were revoked after the backup are valid again.\n",
-              next.c_str());
+  std::printf(
+      "%s\nUsers must log in again. API keys and signature keys that were removed after the backup are valid again.\n",
+      next.c_str());
   return {};
 }
 

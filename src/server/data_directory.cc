@@ -119,14 +119,17 @@ Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log
   options.database.path = database;
   HANSA_TRY(const auto store, meta::sqlite::Store::open(disk, clock, log, std::move(options), {}));
   bool has_images = false;
+  bool restoring = false;
   {
     HANSA_TRY(const auto view, store->snapshot());
     HANSA_TRY(const auto repositories, view->range("repo/", "", 1));
-    // The database of a restore is only a copy, and may be left over after its records have reached etcd.
     HANSA_TRY(const auto restore, view->get(catalog::restore_key));
-    has_images = !repositories.empty() && restore == nullptr;
+    has_images = !repositories.empty();
+    restoring = restore != nullptr;
   }
   store->close();
+  // etcd does not show a restore until its last step, so the machine would serve an empty registry.
+  if (restoring) return catalog::unfinished_restore().with_context(database);
   if (!has_images) return {};
   return make_error(ErrorCode::exists, Subject::file,
                     database +

@@ -39,7 +39,7 @@ Result<void> check_reserved_names(const std::string& root);
 
 // Fails with ErrorCode::exists if the single-node database in `root` contains images. Call it, with `root` locked,
 // before the machine joins a cluster: the cluster's catalog would not reference these images, so garbage collection
-// would delete them.
+// would delete them. Fails with ErrorCode::precondition if it is the database of an unfinished restore.
 Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log, const std::string& root);
 
 }  // namespace hansa::server

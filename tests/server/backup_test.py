@@ -167,6 +167,15 @@ class BadInput(Case):
         self.source.start()
         bt.pull(bt.client(self.source), 'app', 'v1', later)
 
+    def test_machine_with_an_unfinished_restore_does_not_join_another_cluster(self):
+        # The first node of the list would create an empty cluster, whose collector would delete the restored blobs.
+        cluster = {'node': {'url': 'http://127.0.0.1:1', 'peer': f'127.0.0.1:{ht.free_port()}'},
+                   'metadata': {'managed': {'binary': str(self.directory / 'absent')}}}
+        cluster['discovery'] = {'nodes': ['127.0.0.1:2', cluster['node']['peer']], 'secret': 32 * 's'}
+        target = self.prepared(config={'cluster': cluster})
+        self.assertIn('The content is restored', refusal('restore', self.backup, target.config_file))
+        self.assertIn('has not finished', refusal('serve', target.config_file))
+
     def test_backup_of_a_lost_blob_fails_and_is_listed_as_incomplete(self):
         _, blobs = bt.client(self.source).push_image('app', 'v2')
         self.source.stop()
