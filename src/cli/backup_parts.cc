@@ -62,7 +62,7 @@ Result<std::unique_ptr<backup::Source>> open_backup_source(const config::Config&
       return server;
     }
   }
-  HANSA_CHECK(offline.start());
+  HANSA_CHECK(offline.start_existing());
   return backup::make_node_source(offline.node(), ports.disk, ports.random, offline.directory());
 }
 

@@ -79,10 +79,18 @@ Result<void> OfflineNode::prepare(server::BucketConnection::Purpose purpose) {
   return {};
 }
 
-Result<void> OfflineNode::start() {
-  HANSA_CHECK(prepare(server::BucketConnection::Purpose::use));
+Result<void> OfflineNode::start_for(server::BucketConnection::Purpose purpose) {
+  HANSA_CHECK(prepare(purpose));
   HANSA_TRY(node_, wait_for_result(executor(), node::Node::start(ports_, options_)));
   return {};
+}
+
+Result<void> OfflineNode::start() {
+  return start_for(server::BucketConnection::Purpose::use);
+}
+
+Result<void> OfflineNode::start_existing() {
+  return start_for(server::BucketConnection::Purpose::read);
 }
 
 Result<void> OfflineNode::start_for_restore() {

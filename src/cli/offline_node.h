@@ -24,6 +24,7 @@ class OfflineNode {
   OfflineNode& operator=(const OfflineNode&) = delete;
 
   Result<void> start();
+  Result<void> start_existing();     // Fails with ErrorCode::not_found if the bucket has no registry yet.
   Result<void> start_for_restore();  // See node::Options::restoring.
   // These three can be used without a start.
   const node::Ports& ports() const { return ports_; }
@@ -41,6 +42,7 @@ class OfflineNode {
 
  private:
   Result<void> prepare(server::BucketConnection::Purpose purpose);
+  Result<void> start_for(server::BucketConnection::Purpose purpose);
 
   const config::Config& config_;
   std::unique_ptr<io::Clock> clock_;

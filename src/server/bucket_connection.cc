@@ -135,8 +135,9 @@ io::Task<Result<void>> BucketConnection::find_descriptor(Purpose purpose) {
     descriptor_ = *std::move(found);
     co_return Result<void>{};
   }
-  if (purpose == Purpose::restore) {
-    co_return make_error(ErrorCode::not_found, bucket.location("") + " holds no registry of Hansa to restore");
+  if (purpose != Purpose::use) {
+    co_return make_error(ErrorCode::not_found,
+                         bucket.location("") + " holds no registry of Hansa; check storage.storageDriver");
   }
   // The descriptor is never changed, so it must not name a table that cannot be used.
   if (descriptor_.metadata.kind == "dynamodb") HANSA_CO_CHECK(co_await open_table(descriptor_.cluster, true));

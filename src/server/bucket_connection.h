@@ -39,6 +39,7 @@ class BucketConnection {
   };
   enum class Purpose : std::uint8_t {
     use,      // Creates the cluster if the bucket has none.
+    read,     // The cluster must exist.
     restore,  // The cluster must exist, but its DynamoDB table may have been lost.
   };
   // Fails with a message that names the setting, or with ErrorCode::cancelled once `stop` returns true.

@@ -115,6 +115,13 @@ class Backup(bt.TestCase):
         restored.start()
         bt.pull(bt.client(restored), 'app', 'v1', image)
 
+    def test_bucket_directory_without_a_registry_is_not_backed_up(self):
+        config = bk.prepared_server(self, config=self.store.config()).config_file
+        backup = self.directory / 'backup'
+        self.assertIn('holds no registry', refusal('backup', '--keep', '1', backup, config))
+        self.assertFalse(backup.exists())
+        self.assertEqual(self.store.sizes('_hansa/cluster.json'), {})
+
     def test_restore_waits_until_the_nodes_of_an_empty_registry_have_stopped(self):
         source = self.server('source')
         image = bt.client(source).push_image('app', 'v1')
