@@ -36,16 +36,20 @@ bool is_cosign_signature_tag(std::string_view tag) {
 }
 
 bool has_only_attachment_layers(const std::vector<catalog::ReferenceItem>& references) {
-  return std::ranges::all_of(references, [](const catalog::ReferenceItem& item) {
-    return item.kind == catalog::ReferenceKind::config || is_attachment_type(item.descriptor.media_type);
-  });
+  const auto is_config = [](const catalog::ReferenceItem& item) { return item.kind == catalog::ReferenceKind::config; };
+  const auto fits = [&](const catalog::ReferenceItem& item) {
+    return is_config(item) || is_attachment_type(item.descriptor.media_type);
+  };
+  return std::ranges::all_of(references, fits) && !std::ranges::all_of(references, is_config);
 }
 
 bool has_image_config(const std::vector<catalog::ReferenceItem>& references) {
-  return std::ranges::any_of(references, [](const catalog::ReferenceItem& item) {
+  // Docker also accepts the last three, which early registries wrote by mistake.
+  constexpr std::string_view types[] = {oci::media_type::image_config, "application/vnd.docker.container.image.v1+json",
+                                        "application/octet-stream", "application/json", "text/html"};
+  return std::ranges::any_of(references, [&types](const catalog::ReferenceItem& item) {
     const std::string_view type = item.descriptor.media_type;
-    return item.kind == catalog::ReferenceKind::config &&
-           (type == oci::media_type::image_config || type == "application/vnd.docker.container.image.v1+json");
+    return item.kind == catalog::ReferenceKind::config && std::ranges::count(types, type) > 0;
   });
 }
 

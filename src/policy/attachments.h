@@ -13,11 +13,11 @@ namespace hansa::policy {
 bool is_cosign_signature_tag(std::string_view tag);  // sha256-HEX.sig
 bool is_referrers_tag(std::string_view tag);         // sha256-HEX (spec.md, "Referrers Tag Schema")
 
-// Returns true if every layer has the media type of an attachment. A subject or an artifact type proves nothing,
-// because a runtime ignores both.
+// Returns true if there are layers and each has the media type of an attachment. A subject or an artifact type proves
+// nothing, because a runtime ignores both.
 bool has_only_attachment_layers(const std::vector<catalog::ReferenceItem>& references);
 
-// Returns true if the config is that of a container image.
+// Returns true if a runtime may take the config for that of a container image.
 bool has_image_config(const std::vector<catalog::ReferenceItem>& references);
 
 }  // namespace hansa::policy

@@ -15,6 +15,7 @@ namespace {
 
 constexpr std::size_t max_signed_candidates = 64;  // A manifest and the indexes above it.
 constexpr std::size_t max_attachment_tags = 16;
+constexpr std::size_t max_referrers_indexes = 100;  // Each new referrer leaves the previous index behind.
 constexpr std::size_t max_named_vulnerabilities = 5;
 
 template <class T>
@@ -26,6 +27,24 @@ bool is_exempt(const Rule& rule, const auth::Identity& caller) {
   const auto is_listed = [&rule](const std::string& group) { return is_among(rule.exempt_groups, group); };
   return !caller.anonymous() &&
          (is_among(rule.exempt_users, caller.user) || std::ranges::any_of(caller.groups, is_listed));
+}
+
+bool has_ordinary_tag(const std::vector<oci::Tag>& tags) {
+  const auto is_ordinary = [](const oci::Tag& tag) { return !maintenance::subject_in_tag(tag.text()); };
+  return tags.size() == max_attachment_tags || std::ranges::any_of(tags, is_ordinary);
+}
+
+// Returns false if at most indexes of the referrers tag schema list the manifest. notation writes those by default.
+Result<bool> is_in_ordinary_index(catalog::Snapshot& view, const oci::RepositoryName& repository,
+                                  const oci::Digest& digest) {
+  HANSA_TRY(const auto indexes, catalog::Reachability(view).indexes_of(repository, digest, max_referrers_indexes));
+  if (indexes.size() == max_referrers_indexes) return true;
+  for (const oci::Digest& index : indexes) {
+    HANSA_TRY(const auto tags, view.tags_of(repository, index, max_attachment_tags));
+    HANSA_TRY(const bool nested, view.is_child(repository, index));
+    if (nested || has_ordinary_tag(tags)) return true;
+  }
+  return false;
 }
 
 // Returns true if the counts show a vulnerability that may exceed the limit, so that the report must be read.
@@ -63,6 +82,7 @@ struct PullPolicy::Pulled {
   catalog::ManifestRecord record = {};  // It always has its references.
   bool is_attachment = false;
 
+  // The web UI recognises a refusal by its first four words.
   Error refusal(const std::string& reason) const {
     return registry::policy_refusal("the policy of repository " + repository.text() + " refuses " + digest.text() +
                                     " because " + reason);
@@ -99,7 +119,6 @@ io::Task<Result<void>> PullPolicy::check(registry::ManifestRead read) {
 io::Task<Result<PullPolicy::Pulled>> PullPolicy::examine(const registry::ManifestRead& read) {
   Pulled pulled{.repository = read.repository, .digest = read.digest};
   std::vector<oci::Tag> tags;
-  bool is_child = false;
   {
     HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
     HANSA_CO_TRY(auto stored, view.manifest_record(read.repository, read.digest));
@@ -109,7 +128,6 @@ io::Task<Result<PullPolicy::Pulled>> PullPolicy::examine(const registry::Manifes
     }
     pulled.record = std::move(stored->record);
     HANSA_CO_TRY(tags, view.tags_of(read.repository, read.digest, max_attachment_tags));
-    HANSA_CO_TRY(is_child, view.is_child(read.repository, read.digest));
   }
   catalog::ManifestRecord& record = pulled.record;
   if (record.details_in_body && record.kind == oci::ManifestKind::image) {
@@ -118,10 +136,12 @@ io::Task<Result<PullPolicy::Pulled>> PullPolicy::examine(const registry::Manifes
     record.references = catalog::references_of(manifest);
   }
   // Nothing that a client can reach through an ordinary tag is an attachment, whatever it claims to be.
-  const auto names_subject = [](const oci::Tag& tag) { return maintenance::subject_in_tag(tag.text()).has_value(); };
-  if (is_child || tags.size() == max_attachment_tags || !std::ranges::all_of(tags, names_subject)) co_return pulled;
-  pulled.is_attachment =
+  const bool has_its_form =
       record.kind == oci::ManifestKind::index ? !tags.empty() : has_only_attachment_layers(record.references);
+  if (!has_its_form || has_ordinary_tag(tags)) co_return pulled;
+  HANSA_CO_TRY(auto view, deps_.catalog.snapshot());
+  HANSA_CO_TRY(const bool listed, is_in_ordinary_index(view, read.repository, read.digest));
+  pulled.is_attachment = !listed;
   co_return pulled;
 }
 

@@ -70,8 +70,9 @@ class Signatures(Case):
         self.assert_refused('v1')
         cosign.sign(bundle)
         cosign.sign(legacy, legacy=True)
-        notation.sign(notary)
+        notation.sign(notary, '--force-referrers-tag=true')  # This is notation's default.
         cosign.login = None  # Anonymous clients can read the signatures.
+        del notation.env['NOTATION_USERNAME'], notation.env['NOTATION_PASSWORD']
         self.assertTrue(cosign.verify(bundle) and cosign.verify(legacy, legacy=True) and notation.verify(notary))
         self.assertEqual([self.get(tag).status for tag in ('v1', 'v2', 'v3')], [200, 200, 200])
         pt.reload(self.registry, pt.rules(SIGNED | {'trustedKeys': ['office']}))
@@ -101,6 +102,22 @@ class Signatures(Case):
                                       ('latest', signature, 403)]:
             self.assertEqual(pt.put(self.registry, 'prod/app', tag, manifest).status, 201)
             self.assertEqual(self.get(tag or pt.describe(manifest)['digest']).status, status, tag)
+
+    def test_only_an_index_of_referrers_may_list_an_attachment(self):
+        self.start()
+        empty = pt.stage(self.registry, 'prod/app')
+        referrers_tag = pt.describe(empty)['digest'].replace(':', '-')
+        first, second = (pt.stage(self.registry, 'prod/app', layer, layer_type='application/jose+json', subject=pt.describe(empty))
+                         for layer in (b'1', b'2'))
+        for tag, manifest in [(None, empty), (None, first), (None, second), (referrers_tag, pt.index_of(first)),
+                              (referrers_tag, pt.index_of(first, second))]:
+            self.assertEqual(pt.put(self.registry, 'prod/app', tag, manifest).status, 201)
+        digests = [pt.describe(manifest)['digest'] for manifest in (empty, first, second)]
+        self.assertEqual([self.get(digest).status for digest in digests], [403, 200, 200])
+        for tag, index, statuses in [('v1', pt.index_of(second), [403, 200, 403]),
+                                     ('v2', pt.index_of(pt.index_of(first)), [403, 403, 403])]:
+            self.assertEqual(pt.put(self.registry, 'prod/app', tag, index).status, 201)
+            self.assertEqual([self.get(digest).status for digest in digests], statuses, tag)
 
     def test_mirrored_images_are_judged_from_the_first_pull(self):
         upstream = self.server('upstream')
@@ -133,10 +150,13 @@ class Vulnerabilities(Case):
         chart = pt.stage(self.registry, 'prod/app', b'chart', layer_type='application/vnd.example.chart')
         disguised = json.loads(json.dumps(chart))
         chart['config']['mediaType'] = 'application/vnd.example.config'
-        for tag, manifest in [('chart', chart), ('disguised', disguised)]:
+        untyped = pt.stage(self.registry, 'prod/app', b'runnable')
+        untyped['config']['mediaType'] = 'application/octet-stream'
+        for tag, manifest in [('chart', chart), ('disguised', disguised), ('untyped', untyped)]:
             self.assertEqual(pt.put(self.registry, 'prod/app', tag, manifest).status, 201)
         self.assert_refused(low, 'has not been scanned', 'try again')
         self.assert_refused('disguised', 'has not been scanned')
+        self.assert_refused('untyped', 'has not been scanned')
         self.assert_served('chart')
         self.limit(denySeverity='high', allowUnscanned=True)
         self.assert_served(critical)
@@ -151,4 +171,4 @@ class Vulnerabilities(Case):
                                   ({'denySeverity': 'CRITICAL', 'allowedVulnerabilities': ['CVE-2030-0001']}, [200, 200, 200])]:
             self.limit(**options)
             self.assertEqual([self.get(reference).status for reference in ('v1', critical, low)], statuses, options)
-        self.assertIn(b'hansa_policy_refused_pulls_total{reason="unscanned"} 2', self.registry.request('GET', '/metrics').body)
+        self.assertIn(b'hansa_policy_refused_pulls_total{reason="unscanned"} 3', self.registry.request('GET', '/metrics').body)
