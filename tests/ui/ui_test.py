@@ -147,6 +147,13 @@ class OtherDeployments(ht.TestCase):
         server = self.enterContext(signing_registry(self.directory, key))
         run_playwright('signatures', f'http://127.0.0.1:{server.port}/', HANSA_PUBLIC_KEY=tt.public_pem(key).decode())
 
+    def test_an_image_that_a_pull_rule_refuses_is_shown_with_the_reason(self):
+        rule = {'repositories': ['**'], 'requireSignature': True}
+        server = self.server(config=with_ui({'extensions': {'trust': {'cosign': True}, 'policy': {'rules': [rule]}}}))
+        scan_testing.push(server, 'prod/app', 'single', *scan_testing.image(seed='single'))
+        scan_testing.push_index(server, 'prod/app', 'multi', {'amd64': {'seed': 'a'}, 'arm64': {'seed': 'b'}})
+        run_playwright('policies', f'http://127.0.0.1:{server.port}/')
+
     def test_path_prefix_must_not_be_a_page(self):
         server = ht.Server(self.directory, config=with_ui({'http': {'externalUrl': 'http://hub.example/image/eu'}}))
         server.config_file.write_text(json.dumps(server.config))

@@ -1,8 +1,8 @@
 // Loads everything that describes one tag or digest.
-import { isAttestation, kindOf, type Descriptor, type Manifest } from '../model/manifest';
+import { isAttestation, kindOf, parseDescriptor, type Descriptor, type Manifest } from '../model/manifest';
 import type { Reference } from '../model/reference';
-import { fetchDocument, fetchManifest } from './content';
-import { fetchImage, type Image, type Kind } from './search';
+import { fetchDocument, fetchManifest, isPolicyRefusal } from './content';
+import { fetchImage, fetchOutlines, type Image, type Kind, type Outline } from './search';
 
 /** The manifest that a reference names. `summary` is null if the search does not describe that digest. */
 export interface Target {
@@ -18,9 +18,41 @@ export interface Variant {
   config: string | null;
 }
 
+/** Builds the substitute for a manifest that a pull rule withholds. Without an outline of its own, it is an index. */
+function withheldManifest(digest: string, outlines: Outline[], refusal: string): Manifest {
+  const own = outlines.find(({ Digest }) => Digest === digest);
+  const childOf = ({ Digest, Platform }: Outline) =>
+    parseDescriptor({ digest: Digest, platform: { os: Platform?.Os, architecture: Platform?.Arch } });
+  return {
+    digest,
+    text: '',
+    mediaType: '',
+    artifactType: '',
+    config: own?.ConfigDigest ? parseDescriptor({ digest: own.ConfigDigest }) : undefined,
+    layers: (own?.Layers ?? []).map(({ Digest, Size }) => parseDescriptor({ digest: Digest, size: Number(Size) })),
+    children: own ? [] : outlines.map(childOf),
+    annotations: new Map(),
+    refusal,
+  };
+}
+
+/** Loads a manifest or its substitute. `summary` describes the manifest itself or an index that lists it. */
+async function fetchOrDescribe(repository: string, digest: string, summary: Image | null, signal: AbortSignal) {
+  try {
+    return await fetchManifest(repository, digest, signal);
+  } catch (error) {
+    if (!summary || !isPolicyRefusal(error)) throw error;
+    const outlines = await fetchOutlines({ repository, digest: summary.Digest }, signal);
+    const isDescribed = digest === summary.Digest || outlines.some(({ Digest }) => Digest === digest);
+    if (!isDescribed) throw error;
+    return withheldManifest(digest, outlines, error.message);
+  }
+}
+
 export async function fetchTarget(reference: Reference, signal: AbortSignal): Promise<Target | null> {
   const summary = await fetchImage(reference, signal);
-  const manifest = await fetchManifest(reference.repository, reference.digest ?? summary?.Digest ?? '', signal);
+  const digest = reference.digest ?? summary?.Digest ?? '';
+  const manifest = await fetchOrDescribe(reference.repository, digest, summary, signal);
   return manifest && { manifest, summary };
 }
 
@@ -46,9 +78,9 @@ export async function fetchVariant(
   child: Descriptor | undefined,
   signal: AbortSignal,
 ): Promise<Variant | null> {
-  const manifest = child ? await fetchManifest(repository, child.digest, signal) : target.manifest;
+  const manifest = child ? await fetchOrDescribe(repository, child.digest, target.summary, signal) : target.manifest;
   if (!manifest) return null;
-  const kind = kindOf(manifest);
+  const kind = manifest.refusal && target.summary ? target.summary.Kind : kindOf(manifest);
   // A configuration that cannot be read must not hide the layers.
   const config =
     manifest.config && kind !== 'artifact'

@@ -9,7 +9,14 @@ const maxDocumentBytes = 4 * 1024 * 1024;
 
 export const blobPath = (repository: string, digest: string) => `/v2/${repository}/blobs/${digest}`;
 
-/** Returns a small blob as text, or null if the registry does not have it or the caller may not read it. */
+/** Tells the refusal of a pull rule from a lack of rights, which has the same status and code. */
+export const isPolicyRefusal = (error: unknown): error is ApiError =>
+  hasStatus(error, 403) && (error as ApiError).message.startsWith('the policy of repository ');
+
+/**
+ * Returns a small blob as text, or null if the registry does not have it or the caller may not read the repository.
+ * Fails if a pull rule refuses it.
+ */
 export async function fetchDocument(repository: string, digest: string, signal: AbortSignal): Promise<string | null> {
   if (!isDigest(digest)) return null;
   try {
@@ -18,7 +25,7 @@ export async function fetchDocument(repository: string, digest: string, signal: 
     await response.body?.cancel();
     throw new ApiError(`this page does not show documents of more than ${sizeText(maxDocumentBytes)}`, 413);
   } catch (error) {
-    if (hasStatus(error, 401, 403, 404)) return null;
+    if (hasStatus(error, 401, 403, 404) && !isPolicyRefusal(error)) return null;
     throw error;
   }
 }

@@ -207,6 +207,39 @@ export async function fetchImage(reference: Reference, signal: AbortSignal): Pro
   }
 }
 
+/** What the search knows about the structure of one manifest that is not an index. */
+export interface Outline {
+  Digest: string;
+  ConfigDigest: string | null;
+  Platform: Platform | null;
+  Layers: { Digest: string; Size: string }[] | null;
+}
+
+/** Returns the outline of an image, or one for each platform of an index. */
+export const fetchOutlines = (image: Reference, signal: AbortSignal) =>
+  graphql<{ Manifests: Outline[] | null }>(
+    `
+      query ($image: String!) {
+        result: Image(image: $image) {
+          Manifests {
+            Digest
+            ConfigDigest
+            Platform {
+              Os
+              Arch
+            }
+            Layers {
+              Digest
+              Size
+            }
+          }
+        }
+      }
+    `,
+    { image: formatReference(image) },
+    signal,
+  ).then(({ Manifests }) => Manifests ?? []);
+
 /** Lists the images that the manifest `digest` of `image` ("repository:tag") is built on, or that are built on it. */
 export const fetchRelated = (
   list: 'BaseImageList' | 'DerivedImageList',

@@ -23,6 +23,8 @@ export interface Manifest {
   layers: Descriptor[];
   children: Descriptor[];
   annotations: Map<string, string>;
+  /** Why a pull rule withholds the manifest. If it is set, `text` is empty and the rest is what the search knows. */
+  refusal?: string;
 }
 
 const imageConfigTypes = ['application/vnd.oci.image.config.v1+json', 'application/vnd.docker.container.image.v1+json'];

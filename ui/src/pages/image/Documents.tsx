@@ -1,6 +1,7 @@
 import { CopyButton } from '../../components/Copy';
 import { Card } from '../../components/display';
-import { parseJson } from '../../model/manifest';
+import { EmptyState } from '../../components/states';
+import { parseJson, type Manifest } from '../../model/manifest';
 import type { ImageProps } from './ImageTabs';
 
 function JsonCard({ title, digest, text }: { title: string; digest: string; text: string }) {
@@ -19,13 +20,20 @@ function JsonCard({ title, digest, text }: { title: string; digest: string; text
   );
 }
 
+function ManifestCard({ title, manifest }: { title: string; manifest: Manifest }) {
+  if (!manifest.refusal) return <JsonCard title={title} digest={manifest.digest} text={manifest.text} />;
+  return (
+    <Card title={title}>
+      <EmptyState icon="lock" title="A pull rule withholds this document" />
+    </Card>
+  );
+}
+
 export function Documents({ target, variant: { manifest, config } }: ImageProps) {
   return (
     <>
-      {manifest.digest !== target.manifest.digest && (
-        <JsonCard title="Index" digest={target.manifest.digest} text={target.manifest.text} />
-      )}
-      <JsonCard title="Manifest" digest={manifest.digest} text={manifest.text} />
+      {manifest.digest !== target.manifest.digest && <ManifestCard title="Index" manifest={target.manifest} />}
+      <ManifestCard title="Manifest" manifest={manifest} />
       {manifest.config && config !== null && (
         <JsonCard title="Configuration" digest={manifest.config.digest} text={config} />
       )}

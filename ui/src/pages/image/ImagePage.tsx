@@ -1,7 +1,8 @@
 // The page of one tag or digest, which may be an image, an index, a Helm chart or any other artifact.
 import { chooseChild, fetchTarget, fetchVariant, type Target } from '../../api/artifact';
 import { PullCommand } from '../../components/PullCommand';
-import { Async } from '../../components/states';
+import { Async, Notice } from '../../components/states';
+import { sentence } from '../../lib/format';
 import { useTitle } from '../../lib/hooks';
 import { useQuery } from '../../lib/query';
 import { useLocation } from '../../lib/router';
@@ -21,10 +22,12 @@ function ImageView({ reference, target }: { reference: Reference; target: Target
     { keepPrevious: true },
   );
   const kind = target.summary?.Kind ?? variant.data?.kind ?? 'image';
+  const refusal = target.manifest.refusal ?? variant.data?.manifest.refusal;
   useTitle(formatReference(reference));
   return (
     <>
       <ImageHead reference={reference} target={target} kind={kind} />
+      {refusal && <Notice tone="warn">{sentence(refusal)}</Notice>}
       <PullCommand kind={kind} reference={reference} digest={target.manifest.digest} />
       <PlatformPicker target={target} current={child} />
       <Async query={variant}>
