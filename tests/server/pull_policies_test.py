@@ -107,8 +107,8 @@ class Signatures(Case):
         self.start()
         empty = pt.stage(self.registry, 'prod/app')
         referrers_tag = pt.describe(empty)['digest'].replace(':', '-')
-        first, second = (pt.stage(self.registry, 'prod/app', layer, layer_type='application/jose+json', subject=pt.describe(empty))
-                         for layer in (b'1', b'2'))
+        fields = {'layer_type': 'application/jose+json', 'subject': pt.describe(empty)}
+        first, second = (pt.stage(self.registry, 'prod/app', layer, **fields) for layer in (b'1', b'2'))
         for tag, manifest in [(None, empty), (None, first), (None, second), (referrers_tag, pt.index_of(first)),
                               (referrers_tag, pt.index_of(first, second))]:
             self.assertEqual(pt.put(self.registry, 'prod/app', tag, manifest).status, 201)
