@@ -327,9 +327,7 @@ Result<std::string> request_answer(const std::string& root, std::string_view com
     constexpr std::string_view good = "answer ";
     constexpr std::string_view bad = "error ";
     if (line.starts_with(good)) answer = std::string(line.substr(good.size()));
-    if (line.starts_with(bad)) {
-      refused = make_error(ErrorCode::invalid, "server error: " + std::string(line.substr(bad.size())));
-    }
+    if (line.starts_with(bad)) refused = make_error(ErrorCode::invalid, std::string(line.substr(bad.size())));
   }));
   if (refused) return *refused;
   if (answer.empty()) return make_error(ErrorCode::disconnected, "the server closed the connection without a response");

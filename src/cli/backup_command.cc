@@ -81,6 +81,9 @@ Result<void> verify_generation(OfflineNode& host, backup::Destination& destinati
 Result<void> run_backup(const BackupArguments& arguments, Logger& log) {
   const bool reads_registry = !arguments.list && !arguments.verify && !arguments.prune;
   HANSA_TRY(const auto config, reads_registry ? load_or_default(arguments.config) : config::Config());
+  if (reads_registry) {
+    HANSA_CHECK(check_outside_data_directory(arguments.destination, config));
+  }
   OfflineNode offline(config, log);
   HANSA_TRY(const auto place, BackupPlace::open(arguments.destination, offline));
   backup::Destination& destination = place->destination();

@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <ranges>
+#include <system_error>
 #include <variant>
 
 #include "admin/backup_verbs.h"
@@ -26,6 +27,14 @@ constexpr io::Duration logged_progress_interval = std::chrono::seconds(10);
 constexpr std::size_t max_printed_damage = 100;
 
 std::atomic<bool> stop_signal_received = false;
+
+// A path that cannot be resolved is left as it is; its first use reports the reason.
+std::filesystem::path with_links_resolved(const std::string& directory) {
+  const std::filesystem::path path = config::absolute_directory(directory);
+  std::error_code error;
+  const std::filesystem::path resolved = std::filesystem::weakly_canonical(path, error);
+  return error ? path : resolved;
+}
 
 }  // namespace
 
@@ -48,6 +57,14 @@ Result<std::unique_ptr<BackupPlace>> BackupPlace::open(const std::string& argume
   }
   place->destination_.emplace(*place->storage_);
   return place;
+}
+
+Result<void> check_outside_data_directory(const std::string& destination, const config::Config& config) {
+  if (config::names_a_store(destination)) return {};
+  const auto relative = with_links_resolved(destination).lexically_relative(with_links_resolved(config.storage.root));
+  if (relative.empty() || *relative.begin() == "..") return {};
+  return make_error(ErrorCode::invalid, destination + " is inside the data directory " + config.storage.root +
+                                            " and would be lost with it; choose a directory outside it");
 }
 
 // On a bucket the command reads by itself, which spares the nodes and their caches.

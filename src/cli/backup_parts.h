@@ -29,6 +29,9 @@ class BackupPlace {
   std::optional<backup::Destination> destination_;
 };
 
+// Fails with ErrorCode::invalid if the destination is the data directory or lies inside it, also through a link.
+Result<void> check_outside_data_directory(const std::string& destination, const config::Config& config);
+
 // Connects to the running server, or else starts `offline`, which must outlive the result.
 Result<std::unique_ptr<backup::Source>> open_backup_source(const config::Config& config, OfflineNode& offline);
 

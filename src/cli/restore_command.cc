@@ -77,10 +77,7 @@ class ExternalEtcd {
 
 Result<backup::RestorePorts> start_empty_node(OfflineNode& offline, const config::Config& config,
                                               ProgressPrinter& progress) {
-  if (auto started = offline.start_for_restore(); !started) {
-    if (started.error().code == ErrorCode::conflict) started.error().message += "; stop the server first";
-    return std::move(started).error();
-  }
+  HANSA_CHECK(offline.start_for_restore());
   backup::RestorePorts ports{.node = offline.node(), .random = offline.ports().random, .progress = progress};
   if (config.storage.bucket) {
     ports.bucket_routes.emplace();

@@ -33,6 +33,26 @@ std::vector<Pattern> read_patterns(const Section& in, std::string_view key) {
   return patterns;
 }
 
+// A pattern such as "v*" is meant as a glob, but it finds the empty string in every tag.
+bool matches_all_tags_by_mistake(const maintenance::TagPattern& pattern) {
+  // An anchored pattern such as "^[0-9]*$" matches the empty string too, but not this.
+  constexpr std::string_view all_tag_characters = "_.-0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+  constexpr std::string_view deliberate[] = {".*", "^.*", ".*$", "^.*$"};
+  return pattern.matches("") && pattern.matches(all_tag_characters) &&
+         std::ranges::count(deliberate, std::string_view(pattern.text())) == 0;
+}
+
+std::vector<maintenance::TagPattern> read_rule_tags(const Section& in, std::string_view key) {
+  auto patterns = read_patterns<maintenance::TagPattern>(in, key);
+  for (const maintenance::TagPattern& pattern : patterns) {
+    if (!matches_all_tags_by_mistake(pattern)) continue;
+    in.error(key, "\"" + pattern.text() +
+                      "\" matches every tag, because it is a regular expression; write \"^v\" for the tags that "
+                      "start with v, or \".*\" for all tags");
+  }
+  return patterns;
+}
+
 policy::VulnerabilityLimit read_vulnerability_limit(const Section& in) {
   policy::VulnerabilityLimit out{.severity = {},
                                  .allowed = in.texts("allowedVulnerabilities"),
@@ -65,8 +85,8 @@ void require_main_keys(const Section& in, const policy::Rule& rule) {
 
 policy::Rule read_rule(const Section& in, const Extensions& extensions) {
   policy::Rule rule{.repositories = read_patterns<oci::Glob>(in, "repositories"),
-                    .immutable_tags = read_patterns<maintenance::TagPattern>(in, "immutableTags"),
-                    .mutable_tags = read_patterns<maintenance::TagPattern>(in, "mutableTags"),
+                    .immutable_tags = read_rule_tags(in, "immutableTags"),
+                    .mutable_tags = read_rule_tags(in, "mutableTags"),
                     .require_signature = in.flag("requireSignature").value_or(false),
                     .trusted_keys = in.texts("trustedKeys"),
                     .vulnerabilities = read_vulnerability_limit(in),

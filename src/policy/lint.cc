@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "events/request_cause.h"
+#include "maintenance/retention/retention.h"
 #include "policy/attachments.h"
 #include "registry/refusals.h"
 
@@ -14,15 +15,28 @@ namespace hansa::policy {
 namespace {
 
 constexpr std::uint64_t max_config_bytes = oci::max_manifest_size;  // A larger one counts as having no labels.
+// The digest of "{}" (image-spec, manifest.md, "Guidance for an Empty Descriptor").
+constexpr std::string_view empty_config_digest =
+    "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a";
 
+bool is_file_system_layer(const catalog::ReferenceItem& item) {
+  const std::string_view type = item.descriptor.media_type;
+  return type.starts_with("application/vnd.oci.image.layer.") ||
+         type.starts_with("application/vnd.docker.image.rootfs.");
+}
+
+// The artifact type and the subject play no part here, because a runtime ignores both.
 bool is_linted(const registry::ManifestWrite& write) {
-  constexpr std::string_view signature_types[] = {"application/vnd.cncf.notary.signature",
-                                                  "application/vnd.dev.cosign.artifact.sig.v1+json",
-                                                  "application/vnd.dev.sigstore.bundle.v0.3+json"};
-  const auto is_signature = [](const oci::Tag& tag) { return is_cosign_signature_tag(tag.text()); };
-  const bool only_signature_tags = !write.tags.empty() && std::ranges::all_of(write.tags, is_signature);
-  return write.manifest->media_type == oci::media_type::image_manifest && !only_signature_tags &&
-         std::ranges::count(signature_types, std::string_view(write.manifest->artifact_type)) == 0;
+  if (write.manifest->media_type != oci::media_type::image_manifest) return false;
+  const auto references = catalog::references_of(*write.manifest);
+  if (has_image_config(references)) {
+    // cosign gives its signatures and attestations the configuration of an image.
+    const auto names_subject = [](const oci::Tag& tag) { return maintenance::subject_in_tag(tag.text()).has_value(); };
+    return !has_only_attachment_layers(references) || !std::ranges::all_of(write.tags, names_subject);
+  }
+  // oras gives plain files the media type of a layer, but nothing runs with the empty configuration.
+  return write.manifest->config->digest.text() != empty_config_digest &&
+         std::ranges::any_of(references, is_file_system_layer);
 }
 
 Result<bool> changes_nothing(catalog::Snapshot& view, const registry::ManifestWrite& write) {

@@ -161,7 +161,7 @@ class BadInput(Case):
 
     def test_registry_with_content_is_refused(self):
         later = bt.client(self.source).push_image('app', 'v1', seed=2)
-        self.assertIn('stop the server', refusal('restore', self.backup, self.source.config_file))
+        self.assertRegex(refusal('restore', self.backup, self.source.config_file), 'stop it first, or use another directory\n')
         self.source.stop()
         self.assertIn('not empty', refusal('restore', self.backup, self.source.config_file))
         self.source.start()
@@ -183,6 +183,18 @@ class BadInput(Case):
         self.source.start()
         self.assertIn(f'{blobs[1]} in app', refusal('backup', '--keep', '1', self.backup, self.source.config_file))
         self.assertRegex(hansa('backup', '--list', self.backup).stdout, '^generation 1 .*\ngeneration 2 .*INCOMPLETE')
+
+    def test_destination_inside_the_data_directory_is_refused(self):
+        root, link = self.source.root, self.directory / 'link'
+        link.symlink_to(root)
+        for command in ('backup', 'export'):
+            for place in (root, root / 'copies/new', link / 'copies'):
+                self.assertIn('inside the data directory', refusal(command, place, self.source.config_file))
+            hansa(command, f'{root}-{command}', self.source.config_file)
+        self.assertFalse((root / 'copies').exists())
+
+    def test_restore_warns_of_the_keys_that_come_back(self):
+        self.assertIn('API keys and signature keys', hansa('restore', self.backup, self.prepared().config_file).stdout)
 
     def test_unsuitable_places_are_refused(self):
         config = self.source.config_file

@@ -50,15 +50,42 @@ class Lint(Case):
             ht.wait_for(lambda: ('updated', 'good') in receiver.changes('app'), event_sinks.SECONDS, 'the later event')
             self.assertEqual([tag for kind, tag in receiver.changes('app') if kind == 'lint_failed'], ['a'])
 
-    def test_signatures_indexes_docker_manifests_and_repeated_pushes_pass(self):
+    def test_indexes_docker_manifests_and_repeated_pushes_pass(self):
         self.registry = self.server()
         old = self.stage('app', b'old')
         self.assertEqual(self.push('app', 'old', old), 201)
         pt.reload(self.registry, self.LINT)
-        self.assertEqual([self.push('app', tag, old) for tag in ('old', 'new', SIGNATURE_TAG)], [201, 400, 201])
-        for manifest in (pt.index_of(old), old | {'artifactType': 'application/vnd.cncf.notary.signature'},
-                         old | {'mediaType': 'application/vnd.docker.distribution.manifest.v2+json'}):
+        self.assertEqual([self.push('app', tag, old) for tag in ('old', 'new')], [201, 400])
+        for manifest in (pt.index_of(old), old | {'mediaType': 'application/vnd.docker.distribution.manifest.v2+json'}):
             self.assertEqual(self.push('app', 'other', manifest), 201, manifest)
+
+    def test_artifacts_pass_and_an_image_cannot_pose_as_one(self):
+        self.registry = self.server(config=self.LINT)
+        empty = 'application/vnd.oci.empty.v1+json'
+
+        def artifact(config_type, layer_type, config=b'{}'):
+            return self.stage('app', b'content', config=config, layer_type=layer_type) | {
+                'config': ht.descriptor(config_type, config)}
+        runnable = b'{"os": "linux"}'
+        image = self.stage('app', b'layer', config=runnable)
+        signature = artifact(ht.OCI_CONFIG, 'application/vnd.dev.cosign.simplesigning.v1+json')
+        sbom = {'artifactType': 'application/spdx+json', 'subject': pt.describe(image)}
+        for reference, manifest, status in [
+                (None, artifact(empty, 'application/spdx+json') | sbom, 201),
+                ('2', artifact(empty, 'application/vnd.aquasec.trivy.db.layer.v1.tar+gzip'), 201),
+                ('chart', artifact('application/vnd.cncf.helm.config.v1+json',
+                                   'application/vnd.cncf.helm.chart.content.v1.tar+gzip', b'{"name": "a"}'), 201),
+                ('file', artifact(empty, ht.OCI_LAYER), 201),
+                (None, artifact('application/vnd.cncf.notary.signature', 'application/jose+json'), 201),
+                (SIGNATURE_TAG, signature, 201),
+                (REFERRERS_TAG + '.att', artifact(ht.OCI_CONFIG, 'application/vnd.dsse.envelope.v1+json'), 201),
+                ('v1', signature, 400),
+                (SIGNATURE_TAG, image, 400),
+                (None, image | sbom, 400),
+                ('v1', image | {'artifactType': 'application/vnd.cncf.notary.signature'}, 400),
+                ('v1', artifact(empty, ht.OCI_LAYER, runnable), 400),
+                ('v1', artifact(ht.OCI_CONFIG, 'text/plain', runnable), 400)]:
+            self.assertEqual(self.push('app', reference, manifest), status, (reference, manifest))
 
 
 class Quotas(Case):
@@ -125,6 +152,18 @@ class Quotas(Case):
 
 class ImmutableTags(Case):
     RULE = {'repositories': ['prod/**'], 'immutableTags': ['.*'], 'mutableTags': ['^latest$']}
+
+    def test_pattern_that_matches_every_tag_by_mistake_is_refused(self):
+        file = self.directory / 'verify.json'
+
+        def verify(**patterns):
+            file.write_text(json.dumps({'storage': {'rootDirectory': str(self.directory / 'data')}} | pt.rules(self.RULE | patterns)))
+            return ht.run(ht.BINARY, 'verify', file, check=False)
+        for key, pattern in [('immutableTags', 'v*'), ('immutableTags', '^v*'), ('mutableTags', '(-dev)?$')]:
+            done = verify(**{key: [pattern]})
+            self.assertNotEqual(done.returncode, 0, pattern)
+            self.assertIn(f'{key}: "{pattern}" matches every tag', done.stdout + done.stderr)
+        self.assertEqual(verify(immutableTags=['.*', '^.*$', '^v', '^[0-9.]*$', '^[^-]*$']).returncode, 0)
 
     def test_tag_and_manifest_stay_until_the_rule_is_removed(self):
         self.registry = self.server(config=pt.rules(self.RULE))

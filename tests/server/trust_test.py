@@ -265,6 +265,14 @@ class Keys(TestCase):
         self.assertEqual([entry['action'].removeprefix('trust_key_') for entry in changes], ['added', 'renamed', 'added', 'added', 'removed'])
         self.assertEqual((changes[0]['subject'], changes[0]['object']), ('admin', identifier))
 
+    def test_command_does_not_blame_the_server_for_a_private_key(self):
+        server, key = self.registry({}), self.directory / 'cosign.key'
+        key.write_bytes(signers.private_pem(tt.new_key()))
+        done = ht.run(ht.BINARY, 'trust', 'add', '--cosign', key, server.config_file, check=False)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn('contains a private key', done.stderr)
+        self.assertNotIn('server error', done.stderr)
+
     def test_only_enabled_tools_are_offered_and_verified(self):
         server, key = self.registry({'extensions': {'trust': {'cosign': False}}}), tt.new_key()
         self.assertEqual(json.loads(server.request('GET', '/v2/_oci/ext/discover').body)['extensions'][0]['endpoints'],
