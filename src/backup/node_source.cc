@@ -5,6 +5,7 @@
 
 #include "backup/snapshot_writer.h"
 #include "backup/source.h"
+#include "blob/reader_body.h"
 #include "catalog/records/backup_records.h"
 #include "io/buffered_source.h"
 #include "io/wait.h"
@@ -76,22 +77,6 @@ class SnapshotStream final : public io::ByteSource {
   FileStream file_;
 };
 
-class PlaneStream final : public io::ByteSource {
- public:
-  explicit PlaneStream(std::shared_ptr<blob::BlobReader> reader) : reader_(std::move(reader)) {}
-
-  io::Task<Result<std::size_t>> read(Bytes out) override {
-    if (offset_ >= reader_->size()) co_return std::size_t{0};
-    HANSA_CO_TRY(const std::size_t got, co_await reader_->read(offset_, out));
-    offset_ += got;
-    co_return got;
-  }
-
- private:
-  std::shared_ptr<blob::BlobReader> reader_;
-  std::uint64_t offset_ = 0;
-};
-
 class NodeSource final : public Source {
  public:
   NodeSource(node::Node& node, io::Disk& disk, io::Random& random, std::string directory)
@@ -115,7 +100,7 @@ class NodeSource final : public Source {
     const registry::BlobRead whole{
         .repository = blob.repository, .digest = blob.digest, .size = blob.size, .length = blob.size};
     HANSA_CO_TRY(auto reader, co_await node_.components().plane.open_range(whole));
-    co_return Stream(std::make_shared<PlaneStream>(std::move(reader)));
+    co_return Stream(std::make_shared<blob::ReaderBody>(std::move(reader), 0));
   }
 
  private:
