@@ -1,6 +1,7 @@
 """Three nodes give the verdicts of cosign and notation, and follow a change of the keys at once."""
 import json
 
+import pytest
 from cryptography.hazmat.primitives.asymmetric import rsa
 
 import bucket_testing as bt
@@ -117,7 +118,6 @@ class OnABucket(Checks, bt.TestCase):
     def test_notation(self):
         self.check_notation(self.cluster(self.store.config() | tt.config(self.directory)))
 
+    @pytest.mark.nightly  # The store makes no difference to the tool.
     def test_cosign(self):
-        if not ht.FULL:
-            self.skipTest('the store makes no difference to the tool; set HANSA_FULL')
         self.check_cosign(self.cluster(self.store.config() | tt.config(self.directory)))

@@ -416,7 +416,7 @@ class Secrets(ht.TestCase):
                      {'cluster': {'metadata': {'etcd': {'endpoints': [], 'username': 'u', 'password': 'canary-etcd'}}}},
                      {'cluster': {'hashKey': 'canary-7890123456', 'hashkez': 'canary-typo'}},
                      {'http': {'auth': {'ldap': {'bindPassword': 'canary-ldap', 'address': 'x'}}}},
-                     {'extensions': {'events': {'sinks': [{'credentials': {'password': 'canary-sink'}}]}}}):
+                     {'extensions': {'events': {'enable': True, 'sinks': [{'credentials': {'password': 'canary-sink'}}]}}}):
             config = {'storage': {'rootDirectory': str(self.directory / 'root')},
                       'http': {'address': '127.0.0.1', 'port': str(ht.free_port())}}
             ht.merge(config, more)
