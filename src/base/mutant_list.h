@@ -114,6 +114,21 @@ HANSA_MUTANT(duplicate_batch_applied, "sim --bucket", 1000,
 HANSA_MUTANT(object_reference_unguarded, "sim --bucket", 1000,
              "P1, P5: An upload relies on an existing object record without guarding it, so the sweeper can remove "
              "the object of a blob that was just acknowledged.")
+HANSA_MUTANT(writer_skips_readers, "sim --cluster", 1000,
+             "P3: A write is acknowledged before the holders of read leases have applied it, so one of them still "
+             "answers with the old tag.")
+HANSA_MUTANT(reader_skips_stability, "sim --cluster", 1000,
+             "P3: A member answers with a change that another lease holder has not applied, so a client sees the new "
+             "tag and then the old one.")
+HANSA_MUTANT(lease_without_margin, "sim --cluster", 1000,
+             "P3: A writer waits for a silent reader for less than the lease lasts, so that reader answers from a "
+             "view that lacks an acknowledged write.")
+HANSA_MUTANT(replica_dropped_early, "sim --placement", 1000,
+             "P1: A member drops a replica that the new placement does not assign to it before enough other members "
+             "have confirmed theirs.")
+HANSA_MUTANT(watermark_of_old_layout, "sim --placement", 1000,
+             "P1: A watermark that was published for an earlier layout counts for the newest one, so it claims blobs "
+             "that its member never fetched.")
 HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
              "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "
              "cluster loses updates and parts of images, and the nemesis checkers must report that.")
