@@ -7,6 +7,16 @@
 #include "catalog/plan/plan_parts.h"
 
 namespace hansa::catalog {
+namespace {
+
+void put_format(const Planning& planning, std::uint32_t format, Revision mod, Draft& draft) {
+  FormatRecord record;
+  record.operation = planning.operation;
+  record.number = format;
+  draft.same(std::string(format_key), mod).put(std::string(format_key), encode(record));
+}
+
+}  // namespace
 
 Result<std::uint32_t> format_of(Snapshot& view) {
   HANSA_TRY(const auto stored, view.get(format_key));
@@ -21,6 +31,10 @@ Result<void> require_format(const Planning& planning, const NodeRecord& node, Dr
   HANSA_TRY(const Revision mod, planning.view.mod_of(format_key));
   draft.same(std::string(format_key), mod);
   return {};
+}
+
+void put_initial_format(const Planning& planning, std::uint32_t format, Draft& draft) {
+  if (format != first_format) put_format(planning, format, 0, draft);
 }
 
 Result<Plan> plan_raise_format(const Planning& planning, std::uint32_t format) {
@@ -40,11 +54,8 @@ Result<Plan> plan_raise_format(const Planning& planning, std::uint32_t format) {
   // Every registration in a cluster writes this guard. Comparing the records would miss a new node.
   HANSA_TRY(const Revision guard, planning.view.mod_of(address_guard));
   draft.same(std::string(address_guard), guard);
-  FormatRecord record;
-  record.operation = planning.operation;
-  record.number = format;
   HANSA_TRY(const Revision mod, planning.view.mod_of(format_key));
-  draft.same(std::string(format_key), mod).put(std::string(format_key), encode(record));
+  put_format(planning, format, mod, draft);
   return std::move(draft).plan();
 }
 

@@ -64,6 +64,7 @@ Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const
   draft.same(std::string(keys::tick), 0).put(std::string(keys::tick), encode(first));
   draft.same(std::string(keys::layout), 0).put(std::string(keys::layout), encode(alone));
   draft.same(keys::node(id), 0).put(keys::node(id), encode(record));
+  put_initial_format(planning, node.format, draft);
   return std::move(draft).plan();
 }
 

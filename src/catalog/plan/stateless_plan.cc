@@ -51,6 +51,7 @@ Result<Plan> plan_bucket_bootstrap(const Planning& planning, BucketClusterRecord
   Draft draft(planning.operation);
   draft.same(std::string(keys::tick), 0).put(std::string(keys::tick), encode(first));
   draft.same(std::string(bucket_cluster_key), 0).put(std::string(bucket_cluster_key), encode(cluster));
+  put_initial_format(planning, newest_format, draft);
   return std::move(draft).plan();
 }
 

@@ -59,6 +59,10 @@ io::Task<Result<void>> BucketNode::open_cluster() {
                                                                 maintenance::tick_length(maintenance_options())));
   secret_ = cluster_secret(cluster, bucket.secret_file);
   if (!bucket.member) co_return Result<void>{};
+  // A new log begins with the first format. The record protects the registry even if this copy cannot be made now.
+  if (const auto copied = co_await copy_format_to_log(); !copied) {
+    ports_.log.warn("could not raise the format of the commit log", {{"error", copied.error().message}});
+  }
   if (bucket.on_secret) bucket.on_secret(secret_);
   catalog::NodeRecord record = node_record();
   record.boot = bucket.node;

@@ -53,6 +53,7 @@ class BucketNode final : public NodeBase {
   void describe_stores(cluster::StatusInput& input) const;
   io::Task<Result<std::string>> member_operation(std::string verb, std::string member);
   io::Task<Result<std::string>> write_checkpoint();
+  io::Task<Result<void>> copy_format_to_log();
   io::Task<Result<std::string>> raise_format_with_log();
   io::Task<Result<std::string>> adoption_operation(std::string verb);
 

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
+#include "catalog/plan/format_plan.h"
 #include "catalog/records/format_record.h"
 #include "cluster/status/status.h"
 #include "node/bucket/bucket_node.h"
@@ -124,12 +125,21 @@ io::Task<Result<std::string>> BucketNode::write_checkpoint() {
 }
 
 // With the format in every entry of the log, an older version stops before it appends one.
-io::Task<Result<std::string>> BucketNode::raise_format_with_log() {
+io::Task<Result<void>> BucketNode::copy_format_to_log() {
   static_assert(meta::log::newest_format == catalog::newest_format, "a registry has one format number");
-  HANSA_CO_TRY(std::string answer, co_await raise_format());
-  if (log_store_ != nullptr && log_store_->status().format < meta::log::newest_format) {
-    HANSA_CO_CHECK(co_await log_store_->raise_format(meta::log::newest_format));
+  if (log_store_ == nullptr) co_return Result<void>{};
+  std::uint32_t format = 0;
+  {
+    HANSA_CO_TRY(auto view, catalog_->snapshot());
+    HANSA_CO_TRY(format, catalog::format_of(view));
   }
+  if (log_store_->status().format >= format) co_return Result<void>{};
+  co_return co_await log_store_->raise_format(format);
+}
+
+io::Task<Result<std::string>> BucketNode::raise_format_with_log() {
+  HANSA_CO_TRY(std::string answer, co_await raise_format());
+  HANSA_CO_CHECK(co_await copy_format_to_log());
   co_return answer;
 }
 
