@@ -1,5 +1,5 @@
 // Barriers of EtcdStore. Concurrent barriers form a round that shares one read of `head`, and the rate of rounds is
-// limited.
+// limited under load.
 #include <algorithm>
 
 #include "base/mutant.h"
@@ -9,8 +9,11 @@ namespace hansa::meta::etcd {
 namespace {
 
 // Minimum time between two rounds, per cluster member. It bounds the total load on etcd (T3).
-constexpr io::Duration gap_per_member = std::chrono::microseconds(200);
+constexpr io::Duration gap_per_member_by_read = std::chrono::microseconds(200);
 constexpr io::Duration gap_per_member_by_log = std::chrono::milliseconds(2);
+// etcd counts as loaded if a read takes longer than the gap of this many members. So callers that never overlap cannot
+// build a queue in etcd, however many members have one.
+constexpr int members_of_slow_read = 10;
 // After a round, a busy node waits briefly for its callers to send their next request. This doubles the number of
 // callers that share one read.
 constexpr io::Duration linger_per_waiter = std::chrono::microseconds(27);
@@ -72,8 +75,12 @@ io::Task<void> EtcdStore::barrier_loop() {
     served = round.last;
     if (!std::exchange(expiring_, true)) scope_.spawn("expire barriers", expire_loop());
     const BarrierQueue::Ticket newest = co_await barrier_round(round);
+    const io::Duration gap = gap_per_member();
+    // A gap only helps if it lets callers share a read. It would just delay one whose requests follow each other.
+    const bool alone = newest == round.first;
+    if (alone && clock_.monotonic() - began <= gap * members_of_slow_read) continue;
     co_await linger(newest, round.last - round.first + 1);
-    const io::Duration left = gap_between_rounds() - (clock_.monotonic() - began);
+    const io::Duration left = gap * static_cast<std::int64_t>(options_.members()) - (clock_.monotonic() - began);
     if (left <= io::Duration::zero()) continue;
     auto slept = co_await io::sleep_for(left);
     if (!slept) break;
@@ -81,8 +88,8 @@ io::Task<void> EtcdStore::barrier_loop() {
   waiting_.end(make_error(ErrorCode::unavailable, "this node is stopping"));
 }
 
-io::Duration EtcdStore::gap_between_rounds() const {
-  return (by_log_ ? gap_per_member_by_log : gap_per_member) * static_cast<std::int64_t>(options_.members());
+io::Duration EtcdStore::gap_per_member() const {
+  return by_log_ ? gap_per_member_by_log : gap_per_member_by_read;
 }
 
 // Waits until as many new callers have arrived as the last round answered, counted from the moment of the answer. If a

@@ -199,6 +199,42 @@ TEST_F(EtcdStoreTest, RepeatedCallersShareOneRoundDespiteSlowReads) {
   EXPECT_LE(etcd_.head_reads() - reads, times + times / 4);
 }
 
+// With 50 members, the gap between two rounds is 10 ms.
+class BarrierPacing : public EtcdStoreTest {
+ protected:
+  static constexpr int times = 20;
+  static constexpr io::Duration gaps = (times - 1) * 10ms;
+
+  // Returns how long the callers take to pass `times` barriers each, with this delay to etcd in each direction.
+  io::Duration time_of(int callers, io::Duration delay) {
+    members_ = 50;
+    start();
+    etcd_.set_faults({.min_delay = delay, .max_delay = delay});
+    world_.run_for(1s);
+    const auto before = world_.now();
+    io::TaskScope scope(executor_);
+    auto caller = [](MetadataStore* store, io::Duration first) -> io::Task<void> {
+      auto slept = co_await io::sleep_for(first);
+      for (int i = 0; slept && i < times; ++i) EXPECT_TRUE(co_await store->barrier());
+    };
+    for (int i = 0; i < callers; ++i) scope.spawn("caller", caller(store_.get(), i * delay));
+    EXPECT_TRUE(world_.run_until([&] { return scope.running() == 0; }));
+    return world_.now() - before;
+  }
+};
+
+TEST_F(BarrierPacing, LoneCallerWaitsOnlyForEtcd) {
+  EXPECT_EQ(time_of(1, 200us), times * 400us);
+}
+
+TEST_F(BarrierPacing, OverlappingCallersArePaced) {
+  EXPECT_GE(time_of(2, 200us), gaps);
+}
+
+TEST_F(BarrierPacing, LoneCallerIsPacedWhileEtcdIsSlow) {
+  EXPECT_GE(time_of(1, 2ms), gaps);
+}
+
 TEST_F(EtcdStoreTest, WaitingBarriersAreLimitedDuringOutage) {
   start();
   etcd_.set_available(false);

@@ -23,6 +23,7 @@ class EtcdStoreTest : public ::testing::Test {
     options.view.path = "/data/view.db";
     options.view.full_sync = false;
     options.own_thread = false;
+    options.members = [this] { return members_; };
     store_ = Store::open(disk_, clock_, random_, log_, executor_, etcd_.channels(), options, {}).value();
   }
   void start() {
@@ -81,6 +82,7 @@ class EtcdStoreTest : public ::testing::Test {
   sim::SimRandom random_{31};
   NullLogger log_;
   sim::EtcdModel etcd_{world_};
+  std::size_t members_ = 1;
   std::unique_ptr<Store> store_;
 };
 
