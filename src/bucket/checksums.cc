@@ -5,16 +5,12 @@
 #include <charconv>
 #include <utility>
 
-#include "io/wait.h"
-
 namespace hansa::bucket {
 namespace {
 
 constexpr std::string_view inline_prefix = "crc:";
 constexpr std::size_t digits_per_sum = 8;
 static_assert(inline_prefix.size() + max_inline_checksums * digits_per_sum <= max_checksums_length);
-// Hashing fewer bytes takes less time than handing them to another thread.
-constexpr std::size_t min_pooled_hash = 16 * KiB;
 
 std::optional<ChunkSums> parse_inline(std::string_view text, std::uint64_t size) {
   if (!text.starts_with(inline_prefix)) return std::nullopt;
@@ -56,30 +52,6 @@ io::Task<Result<std::optional<ChunkSums>>> read_checksums(object_store::ObjectSt
   const ErrorCode code = body.error().code;
   if (code == ErrorCode::not_found || code == ErrorCode::too_large) co_return std::optional<ChunkSums>();
   co_return object_store::as_outage(std::move(body).error());
-}
-
-void ContentHasher::update_now(ConstBytes data) {
-  size_ += data.size();
-  // Both functions see each chunk while it is in the processor's cache.
-  while (!data.empty()) {
-    const ConstBytes chunk = data.first(std::min(data.size(), blob::chunk_size));
-    hasher_.update(chunk);
-    summer_.update(chunk);
-    data = data.subspan(chunk.size());
-  }
-}
-
-io::Task<void> ContentHasher::update(ConstBytes data) {
-  if (data.size() < min_pooled_hash) co_return update_now(data);
-  auto work = [this, data] { update_now(data); };
-  co_await io::blocking(io::Pool::disk, std::move(work));
-}
-
-Result<void> ContentHasher::check(const oci::Digest& expected) const {
-  const oci::Digest actual = digest();
-  if (actual == expected) return {};
-  return make_error(ErrorCode::invalid, Subject::digest,
-                    "the bytes have the digest " + actual.text() + ", not " + expected.text());
 }
 
 }  // namespace hansa::bucket

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "blob/disk/content_hasher.h"
 #include "blob/disk/sidecar.h"
 #include "bucket/object.h"
 #include "object_store/object_store.h"
@@ -22,6 +23,7 @@ namespace hansa::bucket {
 
 using blob::disk::ChunkSummer;
 using blob::disk::ChunkSums;
+using blob::disk::ContentHasher;
 
 // An object of up to this many bytes has no checksums, because reading all of it takes hardly longer than a range.
 inline constexpr std::uint64_t max_small_size = 1 * MiB;
@@ -35,26 +37,5 @@ std::string describe_checksums(std::uint64_t size, const ChunkSums& sums);
 io::Task<Result<void>> write_checksums(object_store::ObjectStore& store, Object object, ChunkSums sums);
 // Returns nullopt if there are no checksums, or if they are missing or damaged. Fails only if the bucket does.
 io::Task<Result<std::optional<ChunkSums>>> read_checksums(object_store::ObjectStore& store, Object object);
-
-// Computes the digest and the checksums of a blob in one pass. Not thread-safe.
-class ContentHasher {
- public:
-  explicit ContentHasher(oci::Algorithm algorithm) : hasher_(algorithm) {}
-  void update_now(ConstBytes data);
-  // Runs update_now() on a pool, unless `data` is short. Completes even if the task is cancelled.
-  io::Task<void> update(ConstBytes data);
-
-  oci::Algorithm algorithm() const { return hasher_.algorithm(); }
-  std::uint64_t size() const { return size_; }
-  oci::Digest digest() const { return hasher_.digest(); }
-  ChunkSums sums() const { return summer_.sums(); }
-  // Fails with invalid(digest) unless the content so far has this digest.
-  Result<void> check(const oci::Digest& expected) const;
-
- private:
-  oci::Hasher hasher_;
-  ChunkSummer summer_;
-  std::uint64_t size_ = 0;
-};
 
 }  // namespace hansa::bucket

@@ -142,7 +142,7 @@ class Downloader::Reader final : public blob::BlobReader {
   std::uint32_t returned_sum_ = 0;  // Their CRC32C.
 };
 
-Downloader::Downloader(Environment& environment, Cache& cache)
+Downloader::Downloader(Environment& environment, blob::Cache& cache)
     : environment_(environment),
       cache_(cache),
       fills_(cache, bucket_stall_timeout),

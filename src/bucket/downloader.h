@@ -6,10 +6,11 @@
 #include <memory>
 #include <optional>
 
+#include "blob/cache/cache.h"
 #include "blob/fetch/fetcher.h"
 #include "blob/fetch/pass_through.h"
-#include "bucket/cache.h"
 #include "bucket/checksum_cache.h"
+#include "bucket/checksums.h"
 #include "bucket/environment.h"
 #include "bucket/range_reader.h"
 #include "io/semaphore.h"
@@ -25,7 +26,7 @@ inline constexpr std::uint64_t max_direct_memory = 64 * MiB;
 
 class Downloader {
  public:
-  Downloader(Environment& environment, Cache& cache);
+  Downloader(Environment& environment, blob::Cache& cache);
   void run(io::TaskScope& scope);
 
   io::Task<Result<std::shared_ptr<blob::BlobReader>>> open(Object object, std::uint64_t offset, std::uint64_t length);
@@ -58,7 +59,7 @@ class Downloader {
   blob::FetchRequest request_for(const Object& object, bool background);
 
   Environment& environment_;
-  Cache& cache_;
+  blob::Cache& cache_;
   ChecksumCache checksums_;
   blob::Fetcher fills_;
   blob::Fetcher hashes_;

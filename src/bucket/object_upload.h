@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "bucket/cache.h"
+#include "blob/cache/cache.h"
 #include "bucket/checksums.h"
 #include "bucket/environment.h"
 #include "bucket/pending_part.h"
@@ -21,7 +21,7 @@ inline constexpr io::Duration cleanup_timeout = std::chrono::seconds(10);
 
 struct UploadTarget {
   Environment& environment;
-  Cache& cache;
+  blob::Cache& cache;
   std::string store_name;
   object_store::ObjectStore& store;
 };

@@ -42,9 +42,9 @@ io::Task<Result<void>> PendingPart::spill(ConstBytes more) {
 
 Result<void> PendingPart::spill_now(ConstBytes more) {
   if (file_ == nullptr) {
-    const std::string name = environment_.new_temporary_name();
-    HANSA_TRY(auto file, environment_.create_temporary(name));
-    HANSA_CHECK(environment_.ports.disk.remove(environment_.temporary_path(name)));
+    const std::string name = environment_.temporary.new_name();
+    HANSA_TRY(auto file, environment_.temporary.create(name));
+    HANSA_CHECK(environment_.ports.disk.remove(environment_.temporary.path(name)));
     const ConstBytes content = buffer_ ? buffer_->content() : ConstBytes();
     if (!content.empty()) HANSA_CHECK(file->write(0, content));
     file_ = std::move(file);
@@ -72,7 +72,7 @@ io::Task<Result<std::shared_ptr<PartBuffer>>> PendingPart::load() {
   const auto loaded = co_await io::blocking(io::Pool::disk, std::move(work));
   if (!loaded) {
     co_return make_error(ErrorCode::corrupt, "failed to read a temporary file in " +
-                                                 environment_.temporary_directory() + ": " + loaded.error().message);
+                                                 environment_.temporary.directory() + ": " + loaded.error().message);
   }
   buffer->advance(file_size_);
   co_return buffer;

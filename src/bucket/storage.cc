@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "bucket/cache.h"
+#include "blob/cache/cache.h"
 #include "bucket/downloader.h"
 #include "bucket/environment.h"
 #include "bucket/object_upload.h"
@@ -16,7 +16,8 @@ namespace hansa::bucket {
 struct Storage::Parts {
   Parts(StoragePorts ports, StorageOptions options)
       : environment{.ports = std::move(ports), .options = std::move(options)},
-        cache(environment),
+        cache({environment.ports.disk, environment.ports.clock, environment.ports.random, environment.ports.log},
+              environment.options.directory, environment.options.cache),
         downloader(environment, cache),
         memory(environment.options.upload) {}
 
@@ -26,7 +27,7 @@ struct Storage::Parts {
   }
 
   Environment environment;
-  Cache cache;
+  blob::Cache cache;
   Downloader downloader;
   PartMemory memory;
 };
@@ -103,8 +104,8 @@ StorageStats Storage::stats() const {
   const Environment& environment = parts_->environment;
   return {.cache_hits = environment.cache_hits,
           .cache_misses = environment.cache_misses,
-          .cache_evictions = environment.cache_evictions,
-          .cache_errors = environment.cache_errors,
+          .cache_evictions = parts_->cache.evictions(),
+          .cache_errors = parts_->cache.errors(),
           .cache_bytes = parts_->cache.index().bytes(),
           .cache_files = parts_->cache.index().files(),
           .downloaded_bytes = environment.downloaded_bytes,

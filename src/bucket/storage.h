@@ -17,6 +17,7 @@
 #include <string>
 
 #include "base/log.h"
+#include "blob/cache/options.h"
 #include "blob/fetch/fetcher.h"
 #include "blob/store.h"
 #include "bucket/object.h"
@@ -44,13 +45,7 @@ struct StoragePorts {
   DamageHandler on_damage;                                   // Called from any executor.
 };
 
-struct CacheOptions {
-  std::uint64_t max_bytes = 10 * GiB;  // Zero disables the cache.
-  std::size_t max_files = 100'000;
-  // The cache shrinks to keep this many bytes of its disk free, but at most a quarter of the disk.
-  std::uint64_t min_free_bytes = 1 * GiB;
-  io::Duration verify_every = std::chrono::hours(24);  // How long a verified chunk of a cached file is trusted.
-};
+using blob::CacheOptions;
 
 // Sizes are in bytes. Only tests change them.
 struct UploadOptions {

@@ -1,4 +1,4 @@
-#include "bucket/cache_index.h"
+#include "blob/cache/cache_index.h"
 
 #include <algorithm>
 #include <charconv>
@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "blob/disk/sidecar.h"
 
-namespace hansa::bucket {
+namespace hansa::blob {
 namespace {
 
 // Removes a number and the following '-' from the front of `text`.
@@ -37,7 +37,7 @@ std::optional<CacheEntry> CacheEntry::parse(std::string_view file_name) {
 }
 
 std::uint64_t cached_file_size(std::uint64_t blob_size) {
-  const std::uint64_t bytes = blob_size + blob::disk::sidecar_size(blob_size);
+  const std::uint64_t bytes = blob_size + disk::sidecar_size(blob_size);
   return (bytes + direct_alignment - 1) / direct_alignment * direct_alignment;
 }
 
@@ -63,6 +63,7 @@ std::optional<CacheEntry> CacheIndex::use(const oci::Digest& digest) {
   const auto found = entries_.find(digest);
   if (found == entries_.end()) return std::nullopt;
   oldest_first_.splice(oldest_first_.end(), oldest_first_, found->second);
+  found->second->idle = false;
   return *found->second;
 }
 
@@ -103,6 +104,21 @@ bool CacheIndex::remove(const CacheEntry& entry) {
   return true;
 }
 
+std::vector<CacheEntry> CacheIndex::take_idle() {
+  std::vector<CacheEntry> idle;
+  const MutexLock guard(mutex_);
+  while (!oldest_first_.empty() && oldest_first_.front().idle) idle.push_back(take(oldest_first_.begin()));
+  for (CacheEntry& entry : oldest_first_) entry.idle = true;
+  return idle;
+}
+
+std::vector<CacheEntry> CacheIndex::shrink(std::uint64_t bytes) {
+  std::vector<CacheEntry> evicted;
+  const MutexLock guard(mutex_);
+  evict(std::min(bytes, bytes_), evicted);
+  return evicted;
+}
+
 std::uint64_t CacheIndex::bytes() const {
   const MutexLock guard(mutex_);
   return bytes_;
@@ -136,4 +152,4 @@ void CacheIndex::evict(std::uint64_t min_freed, std::vector<CacheEntry>& evicted
   }
 }
 
-}  // namespace hansa::bucket
+}  // namespace hansa::blob

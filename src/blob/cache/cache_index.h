@@ -1,5 +1,5 @@
-// CacheIndex records which blobs the local cache holds, and decides which of them to evict. It performs no I/O. Private
-// to this module. Thread-safe.
+// CacheIndex records which blobs the local cache holds, and decides which of them to evict. It performs no I/O.
+// Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -13,13 +13,14 @@
 #include "base/mutex.h"
 #include "oci/digest.h"
 
-namespace hansa::bucket {
+namespace hansa::blob {
 
 // The name of a cached file contains all of this, so that a start needs only to list the directory.
 struct CacheEntry {
   std::uint64_t sequence = 0;  // Orders the files by age, and keeps a late removal from hitting a newer copy.
   std::uint64_t size = 0;      // Of the blob, in bytes.
   oci::Digest digest;
+  bool idle = false;  // Unused since the last CacheIndex::take_idle(). This is not part of the name.
 
   std::string file_name() const;  // <sequence>-<size>-<algorithm>-<hex>
   static std::optional<CacheEntry> parse(std::string_view file_name);
@@ -49,6 +50,10 @@ class CacheIndex {
   std::optional<CacheEntry> commit(const CacheEntry& entry);
   // Returns false if the entry was already removed or replaced.
   bool remove(const CacheEntry& entry);
+  // Removes and returns the entries that were not used since the previous call.
+  std::vector<CacheEntry> take_idle();
+  // Removes and returns the oldest entries that occupy at least `bytes`, or all of them.
+  std::vector<CacheEntry> shrink(std::uint64_t bytes);
 
   std::uint64_t bytes() const;
   std::uint64_t files() const;
@@ -70,4 +75,4 @@ class CacheIndex {
   std::uint64_t last_sequence_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace hansa::bucket
+}  // namespace hansa::blob
