@@ -1,5 +1,6 @@
 // Accounts gives access to everything that the metadata store holds about users: sessions, API keys, signing keys,
-// stars and bookmarks. It starts no task and writes nothing by itself. See docs/design/accounts.md.
+// stars and bookmarks, and the credentials of cache nodes. It starts no task and writes nothing by itself. See
+// docs/design/accounts.md.
 //
 // Thread safety: all methods may be called concurrently. The constructor's arguments must outlive the object.
 #pragma once
@@ -9,6 +10,7 @@
 #include <utility>
 
 #include "accounts/api_keys.h"
+#include "accounts/cache_credentials.h"
 #include "accounts/key_usage.h"
 #include "accounts/preferences.h"
 #include "accounts/record_reader.h"
@@ -27,6 +29,7 @@ class Accounts {
         sessions_(catalog, reader_, random),
         api_keys_(catalog, reader_, key_usage_, random),
         signing_keys_(catalog, reader_, random, std::move(node_secret)),
+        cache_credentials_(catalog, reader_, random),
         preferences_(catalog) {}
 
   catalog::Catalog& catalog() { return catalog_; }
@@ -34,6 +37,7 @@ class Accounts {
   ApiKeys& api_keys() { return api_keys_; }
   KeyUsage& key_usage() { return key_usage_; }
   StoredSigningKeys& signing_keys() { return signing_keys_; }
+  CacheCredentials& cache_credentials() { return cache_credentials_; }
   Preferences& preferences() { return preferences_; }
 
   // Registers the handlers of the peer protocol.
@@ -46,6 +50,7 @@ class Accounts {
   Sessions sessions_;
   ApiKeys api_keys_;
   StoredSigningKeys signing_keys_;
+  CacheCredentials cache_credentials_;
   Preferences preferences_;
 };
 

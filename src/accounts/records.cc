@@ -66,6 +66,14 @@ void for_fields(Is<SigningKeysRecord> auto& record, auto field) {
   field("keys", record.keys);
 }
 
+void for_fields(Is<CacheCredentialRecord> auto& record, auto field) {
+  field("id", record.id);
+  field("hash", record.hash);
+  field("site", record.site);
+  field("trusted", record.trusted);
+  field("created", record.created_ms);
+}
+
 void for_fields(Is<MarksRecord> auto& record, auto field) {
   field("stars", record.stars);
   field("bookmarks", record.bookmarks);
@@ -156,6 +164,8 @@ template std::string encode(const KeyHashRecord&);
 template Result<KeyHashRecord> decode(std::string_view);
 template std::string encode(const SigningKeysRecord&);
 template Result<SigningKeysRecord> decode(std::string_view);
+template std::string encode(const CacheCredentialRecord&);
+template Result<CacheCredentialRecord> decode(std::string_view);
 template std::string encode(const MarksRecord&);
 template Result<MarksRecord> decode(std::string_view);
 template std::string encode(const StarCountRecord&);

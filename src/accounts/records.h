@@ -18,6 +18,7 @@ namespace hansa::accounts {
 namespace keys {
 inline constexpr std::string_view session_prefix = "account/session/";
 inline constexpr std::string_view api_key_prefix = "account/key/";
+inline constexpr std::string_view cache_credential_prefix = "account/cache/";
 inline constexpr std::string_view signing_keys = "account/signing-keys";
 std::string session(std::string_view id);
 std::string api_key(std::string_view id);
@@ -96,6 +97,14 @@ struct SigningKeysRecord : catalog::RecordBase {
     std::int64_t retired_ms = 0;  // 0 for the current key.
   };
   std::vector<Key> keys;  // Oldest first. The last one is current. Never empty.
+};
+
+struct CacheCredentialRecord : catalog::RecordBase {
+  std::string id;
+  std::string hash;  // The SHA-256 of the secret, in hexadecimal.
+  std::string site;
+  bool trusted = false;  // The cache nodes may vouch for the addresses and certificates of their clients.
+  std::int64_t created_ms = 0;
 };
 
 struct MarksRecord : catalog::RecordBase {

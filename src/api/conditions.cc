@@ -1,6 +1,8 @@
 #include "api/conditions.h"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include "http/protocol/text.h"
@@ -18,6 +20,13 @@ auth::RequestFacts request_facts(const http::Request& request, const RouteTable:
                            .log = &log};
   for (const std::string_view field : request.headers.all("X-Forwarded-For")) {
     for (const std::string_view address : http::split_list(field)) facts.forwarded_for.emplace_back(address);
+  }
+  if (request.relay) {
+    auth::RequestFacts relay = facts;
+    relay.peer_address = request.relay->address;
+    relay.forwarded_for = request.relay->forwarded_for;
+    relay.tls_version = request.relay->tls_version;
+    facts.relay = std::make_shared<const auth::RequestFacts>(std::move(relay));
   }
   const bool pushes = match.route->need == Need::push;
   if (!match.route->pattern.ends_with("{reference}")) {

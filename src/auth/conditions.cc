@@ -146,7 +146,14 @@ class RequestPolicy final : public AccessPolicy {
   }
 
   bool holds(const Grant& grant, const Identity& caller, const Operation& operation, std::string_view& message) const {
-    const cel::Bindings bindings = bindings_for(common(caller), operation);
+    if (!holds_for(bindings_for(common(caller), operation), grant, caller, message)) return false;
+    if (!facts_.relay || grant.conditions.empty()) return true;
+    Fields of_relay = common_fields(*facts_.relay, caller, policy_->lists_admin(caller));
+    return holds_for(bindings_for(std::move(of_relay), operation), grant, caller, message);
+  }
+
+  bool holds_for(const cel::Bindings& bindings, const Grant& grant, const Identity& caller,
+                 std::string_view& message) const {
     for (const Condition& condition : grant.conditions) {
       const Result<bool> met = condition.expression.evaluate_bool(bindings);
       if (met.value_or(false)) continue;

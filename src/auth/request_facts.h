@@ -1,6 +1,7 @@
 // What the conditions of an access policy know about a request, apart from its caller, action and repository.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,9 @@ struct RequestFacts {
   std::vector<std::string> forwarded_for = {};  // The elements of X-Forwarded-For, from left to right.
   std::string tls_version = {};                 // "1.2" or "1.3", or empty without TLS.
   Logger* log = nullptr;                        // For conditions that cannot be evaluated. May be null.
+  // The same request with the connection of the cache node that relayed it, or null. A condition must hold for both, so
+  // that a cache node gains nothing from a false statement about its client.
+  std::shared_ptr<const RequestFacts> relay = nullptr;
 };
 
 }  // namespace hansa::auth

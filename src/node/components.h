@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "node/late_verb.h"
 #include "registry/hooks.h"
 #include "registry/plane/blob_plane.h"
 #include "registry/service.h"
@@ -15,6 +16,7 @@ struct Components {
   registry::BlobPlane& plane;
   registry::Hooks& hooks;
   std::optional<registry::ClusterDependencies> cluster;  // Absent without other nodes.
+  LateVerb& cache_roster;                                // See cache/gateway/shared_roster.h.
 };
 
 }  // namespace hansa::node

@@ -1,5 +1,6 @@
 #include "node/node_base.h"
 
+#include <functional>
 #include <limits>
 
 #include "base/version.h"
@@ -120,7 +121,8 @@ void NodeBase::open_registry(const std::string& id, const std::string& boot,
   options.manifest_cache = options_.manifest_cache;
   if (options_.cluster) options.max_staleness = options_.cluster->max_staleness;
   registry_ = registry::make_registry(*catalog_, *plane_, ports_.random, ports_.log, std::move(options), cluster);
-  components_.emplace(Components{.id = id, .plane = *plane_, .hooks = hooks_, .cluster = cluster});
+  components_.emplace(
+      Components{.id = id, .plane = *plane_, .hooks = hooks_, .cluster = cluster, .cache_roster = cache_roster_});
   std::optional<accounts::ClusterPorts> peers;
   if (options_.cluster) {
     peers = {.max_staleness = options_.cluster->max_staleness,
@@ -135,6 +137,7 @@ cluster::PeerDispatch NodeBase::peer_verbs() {
   cluster::PeerDispatch dispatch;
   registry_->serve(dispatch);
   accounts_->serve(dispatch);
+  dispatch.on(cache_roster_.name(), std::bind_front(&LateVerb::handle, &cache_roster_));
   if (mirror_) mirror_->serve(dispatch);
   return dispatch;
 }

@@ -112,6 +112,7 @@ class NodeBase : public Node {
   void open_mirror(const std::string& id, const std::optional<registry::ClusterDependencies>& cluster);
 
   registry::Hooks hooks_;
+  LateVerb cache_roster_{"cache.roster"};
   std::optional<Components> components_;
   std::unique_ptr<search::Service> search_;
   // These close before scope_, in which the blob plane works.

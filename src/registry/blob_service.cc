@@ -105,6 +105,9 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
       }
     }
   }
+  if (pull.check_only && !state->manifest) {
+    co_return BlobContent{make_blob_head(digest, *state, stale), nullptr, std::nullopt};
+  }
   if (PullHook* hook = pull_hook()) {
     ManifestRead read{.who = std::move(who), .repository = repository, .digest = digest};
     HANSA_CO_CHECK(co_await hook->check(std::move(read)));

@@ -71,6 +71,9 @@ struct BlobPull {
   std::string user_agent = {};  // Some clients refuse a redirect to a private IP address.
   // If it is not 0, the range above is the whole blob, but the caller will read only this many bytes at its end.
   std::uint64_t suffix = 0;
+  // The caller has another source of the bytes and needs only the decision. A stored blob that is not a manifest is
+  // then not opened. Requires that `may_redirect` is false.
+  bool check_only = false;
 };
 
 // Directs the client to another node or to a bucket for the blob's data.
@@ -81,7 +84,7 @@ struct BlobRedirect {
 
 struct BlobContent {
   BlobHead head;
-  std::shared_ptr<blob::BlobReader> reader;  // Null if the client is redirected.
+  std::shared_ptr<blob::BlobReader> reader;  // Null if the client is redirected, or for BlobPull::check_only.
   std::optional<BlobRedirect> elsewhere;
 };
 

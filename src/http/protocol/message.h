@@ -59,6 +59,13 @@ struct Connection {
   std::string_view tls_version = {};  // "1.2" or "1.3" in static storage, or empty without TLS.
 };
 
+// How a cache node reached this server with the request of one of its clients.
+struct Relay {
+  std::string address;
+  std::vector<std::string> forwarded_for;  // The elements of X-Forwarded-For.
+  std::string_view tls_version;            // As in Connection.
+};
+
 struct Request {
   Method method = Method::get;
   std::string target;  // The path and query as sent, without the scheme and host of an absolute URL. "*" for OPTIONS *.
@@ -70,6 +77,8 @@ struct Request {
   std::optional<std::uint64_t> content_length;  // Absent if the body is chunked or there is none.
   bool chunked = false;
   Connection connection;
+  // Set if `connection` is only what a cache node says about its client.
+  std::shared_ptr<const Relay> relay = nullptr;
   // Streams the body from the socket. Never null in a handler. The first read sends "100 Continue" if the client
   // expects it. After the handler returns, the server discards a limited amount of unread data or closes the
   // connection. Reads fail with invalid for bad chunk framing, disconnected for a truncated body, and timeout for a
