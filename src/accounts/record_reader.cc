@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cluster/json_fields.h"
+#include "cluster/membership/scaling.h"
 #include "io/scope.h"
 #include "io/wait.h"
 
@@ -145,10 +146,11 @@ io::Task<std::optional<std::string>> RecordReader::ask_peers(const std::string& 
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
   std::optional<std::string> first;
-  for (const auto& member : cluster_->members->members()) {
-    if (member.id == cluster_->members->self()) continue;
+  const auto members = cluster_->members->members();
+  for (const auto* member :
+       cluster::some_peers(members, cluster_->members->self(), static_cast<std::uint64_t>(now()))) {
     scope.spawn("ask a peer for an account",
-                ask_peer_for_record(cluster_->peers, member.id, arguments, &first, &scope));
+                ask_peer_for_record(cluster_->peers, member->id, arguments, &first, &scope));
   }
   co_await scope.join();
   // A client that disconnects must not be able to switch this node to its own view.

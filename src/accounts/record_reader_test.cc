@@ -25,10 +25,10 @@ class OnePeer final : public io::PeerNetwork, public cluster::Membership {
   }
   void serve(Handler) override {}
   const io::NodeId& self() const override { return self_; }
-  std::vector<cluster::MemberState> members() const override {
+  cluster::MemberList members() const override {
     std::vector<cluster::MemberState> all(1);
     all[0].id = io::NodeId("peer");
-    return all;
+    return cluster::MemberList(all);
   }
 
   cluster::PeerDispatch dispatch;

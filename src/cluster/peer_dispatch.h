@@ -3,8 +3,9 @@
 //
 // Arguments and results are compact JSON objects with the following fields ("?" means optional):
 //
-//   ping            {} -> {node, boot, sending, leaving, load?, error?}
+//   ping            {} -> {node, boot, sending, leaving, load?, error?, changes?}
 //                   Stateless nodes add their load figures, and why they cannot reach the caller.
+//                   In a large cluster, `changes` maps the members whose state has just changed to that state.
 //   blob.get        {digest, offset, background, distance} -> {size, distance} + the bytes from `offset` on
 //                   See GetOptions in replication/blob_wire.h. The handler never starts a fetch of its own (T9).
 //   blob.put        {digest, size} + body -> {node, disk, tick}

@@ -120,10 +120,10 @@ void ClusterRuntime::serve(registry::RegistryService& registry, cluster::PeerDis
 }
 
 std::optional<std::string> ClusterRuntime::address_of(const io::NodeId& id) const {
-  for (const auto& member : members_->members()) {
-    if (member.id == id && !member.record.addresses.peer.empty()) return member.record.addresses.peer;
-  }
-  return std::nullopt;
+  const auto members = members_->members();
+  const cluster::MemberState* member = members.find(id);
+  if (member == nullptr || member->record.addresses.peer.empty()) return std::nullopt;
+  return member->record.addresses.peer;
 }
 
 void ClusterRuntime::run(io::TaskScope& scope) {

@@ -8,6 +8,7 @@
 #include <set>
 #include <vector>
 
+#include "cluster/membership/scaling.h"
 #include "io/wait.h"
 #include "meta/sqlite/replica.h"
 
@@ -238,11 +239,12 @@ io::Task<Result<void>> ViewExchange::compare() {
   if (mine.head_version == 0) co_return Result<void>{};  // The view changed while it was read.
   const std::string question = encode_part_request({.part = {.after = part.after, .to = mine.last}, .sums = mine});
   std::map<std::string, meta::ViewSums> theirs;
-  for (const auto& member : members_.members()) {
-    if (!member.alive || member.id == members_.self()) continue;
-    auto sums = co_await ask(member.id, question);  // Errors are ignored, because liveness is monitored elsewhere.
+  const auto members = members_.members();
+  for (const cluster::MemberState* member : cluster::some_peers(members, members_.self(), comparisons_++)) {
+    if (!member->alive) continue;
+    auto sums = co_await ask(member->id, question);  // Errors are ignored, because liveness is monitored elsewhere.
     if (!sums && sums.error().code == ErrorCode::cancelled) co_return sums.error();
-    if (sums && sums->head_version == mine.head_version) theirs[member.id.value()] = *std::move(sums);
+    if (sums && sums->head_version == mine.head_version) theirs[member->id.value()] = *std::move(sums);
   }
   if (theirs.empty()) co_return Result<void>{};  // Try the same range again next time.
   std::string peers;

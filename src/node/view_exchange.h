@@ -1,7 +1,8 @@
 // ViewExchange compares this node's view with those of its peers, because a view that has silently diverged would give
 // wrong answers indefinitely (T11, T13). Once a minute, each member compares checksums with the peers that are at the
 // same version of `head`. If they differ, the minority reloads its view from etcd. On a tie the members reload one
-// after another, because a view cannot serve reads while it loads.
+// after another, because a view cannot serve reads while it loads. In a large cluster, each comparison goes to
+// other peers (cluster/membership/scaling.h).
 //
 // A large view is compared one key range per minute. Reading all of it would take long, and any commit in between would
 // invalidate the comparison. Each member moves through the keys independently, but jumps to a range in which a peer has
@@ -82,6 +83,7 @@ class ViewExchange {
   std::atomic<std::size_t> copies_ = 0;
   std::atomic<std::uint64_t> differences_ = 0;
   ViewCursor cursor_;
+  std::uint64_t comparisons_ = 0;
 };
 
 // Convert checksums to and from the JSON of view.part. Decoding fails with ErrorCode::corrupt on malformed input.

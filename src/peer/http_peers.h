@@ -32,6 +32,9 @@
 namespace hansa::peer {
 
 inline constexpr std::size_t max_join_bytes = 64 * 1024;  // Maximum size of a join request or response.
+// Per event loop. Heartbeats visit the members in turn, so a pool smaller than the cluster would never have the right
+// connection, and each ping would cost a TLS handshake.
+inline constexpr std::size_t max_idle_peer_connections = 512;
 
 struct PeerTls {
   std::string ca;  // Paths of PEM files. See pki/cluster_directory.h.
@@ -47,7 +50,7 @@ struct PeerOptions {
   std::optional<PeerTls> tls;  // If absent, peers use plain HTTP and rely on the MACs alone.
   std::string identity_suffix = ".node.hansa";
   bool identity_is_host = false;  // Verifies certificates against the peer's host instead of its node id.
-  http::ClientLimits limits;
+  http::ClientLimits limits = {.max_idle = max_idle_peer_connections};
   io::Traffic* traffic = nullptr;        // Optional counter of body bytes. Must outlive HttpPeers.
   std::size_t replay_capacity = 65'536;  // The capacity of the ReplayGuard.
 };

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cluster/json_fields.h"
+#include "cluster/membership/scaling.h"
 #include "io/scope.h"
 #include "io/wait.h"
 
@@ -58,9 +59,9 @@ io::Task<Result<std::optional<catalog::ManifestState>>> PeerManifestLookup::find
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
   FirstAnswer first;
-  for (const auto& member : members_.members()) {
-    if (member.id == members_.self()) continue;
-    scope.spawn("ask a peer for a manifest", ask_peer_for_manifest(&peers_, member.id, arguments, &first, &scope));
+  const auto members = members_.members();
+  for (const auto* member : cluster::some_peers(members, members_.self(), static_cast<std::uint64_t>(now()))) {
+    scope.spawn("ask a peer for a manifest", ask_peer_for_manifest(&peers_, member->id, arguments, &first, &scope));
   }
   co_await scope.join();
   if (first.not_found) co_return *std::move(first.not_found);

@@ -23,7 +23,7 @@ class PeerManifestLookup {
                      const cluster::Membership& members)
       : catalog_(catalog), reader_(reader), peers_(peers), members_(members) {}
 
-  // Asks all peers in parallel and returns the first answer. Returns nullopt if no peer can answer, and fails with
+  // Asks some_peers() in parallel and returns the first answer. Returns nullopt if no peer can answer, and fails with
   // ErrorCode::not_found if a peer reports that the manifest does not exist.
   io::Task<Result<std::optional<catalog::ManifestState>>> find(oci::RepositoryName repository,
                                                                oci::Reference reference);

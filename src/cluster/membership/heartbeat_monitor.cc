@@ -1,15 +1,26 @@
 #include "cluster/membership/heartbeat_monitor.h"
 
 #include <algorithm>
+#include <iterator>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "cluster/json_fields.h"
+#include "cluster/membership/scaling.h"
 #include "io/wait.h"
 
 namespace hansa::cluster {
 namespace {
 
 constexpr std::size_t max_ping_error_bytes = 512;
+// A response names at most this many members whose state has changed, each for this long.
+constexpr std::size_t max_state_changes = 16;
+constexpr io::Duration state_change_ttl = std::chrono::seconds(3);
+
+// Allows twice the time of a rotation, because the rounds of a busy node take longer than heartbeat_interval.
+io::Duration heartbeat_validity(std::size_t peers) {
+  return heartbeat_ttl + heartbeat_interval * static_cast<std::int64_t>(2 * max_skipped_rounds(peers));
+}
 
 nlohmann::json encode_load(const MemberLoad& load) {
   return {{"uploads", load.uploads},
@@ -48,11 +59,18 @@ std::string HeartbeatMonitor::encode_pong(const io::NodeId& from, const std::str
                         {"identifies", true},
                         {"sending", sending_->load(std::memory_order_relaxed)},
                         {"leaving", leaving_.load(std::memory_order_relaxed)}};
-  if (!sample_load_) return out.dump();
-  out["load"] = encode_load(report(members_.self()).load);
-  if (const Report caller = report(from); caller.failed_pings >= failed_pings_to_report) out["error"] = caller.error;
-  const auto members = members_.members();
-  if (std::ranges::find(members, from, &MemberState::id) == members.end()) unknown_caller_ = true;
+  const MemberList members = members_.members();
+  if (members.size() > small_cluster_members) {
+    if (report(from).failed_pings > 0) compare_state(from, State::responding);
+    for (const StateChange& change : recent_changes()) {
+      out["changes"][change.id.value()] = std::to_underlying(change.state);
+    }
+  }
+  if (sample_load_) {
+    out["load"] = encode_load(report(members_.self()).load);
+    if (const Report caller = report(from); caller.failed_pings >= failed_pings_to_report) out["error"] = caller.error;
+    if (members.find(from) == nullptr) unknown_caller_ = true;
+  }
   return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
@@ -71,98 +89,175 @@ io::Task<void> HeartbeatMonitor::loop(io::TaskScope& scope) {
             .leaving = leaving_,
             .identifies = true},
            std::move(own));
-    const auto members = members_.members();
-    forget_all_but(members);
-    for (const auto& member : members) {
-      if (member.id == members_.self()) continue;
-      {
-        const MutexLock guard(mutex_);
-        if (!pings_in_flight_.insert(member.id).second) continue;
-      }
-      scope.spawn("ping", ping(member.id));
-    }
+    for (io::NodeId& id : begin_round(members_.members())) scope.spawn("ping", ping(std::move(id)));
     auto slept = co_await io::sleep_for(heartbeat_interval);
     if (!slept) co_return;
   }
+}
+
+PingUrgency HeartbeatMonitor::urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now) {
+  if (peer.last_round == 0 || peer.boot != member.record.boot || peer.alive != member.alive) {
+    return PingUrgency::record_changed;
+  }
+  // A single failure is often only a timeout, and it makes the member unusable until the next ping.
+  if (peer.in_doubt || peer.report.failed_pings == 1) return PingUrgency::in_doubt;
+  if (now < peer.followed_until) return PingUrgency::followed;
+  const bool failing = peer.report.failed_pings > 0 && peer.report.failed_pings <= max_pings_while_stopping;
+  return failing ? PingUrgency::failing : PingUrgency::routine;
+}
+
+// Returns the members to ping, and counts their pings as in flight.
+std::vector<io::NodeId> HeartbeatMonitor::begin_round(const MemberList& members) {
+  const io::NodeId& self = members_.self();
+  const std::size_t peers = members.size() - (members.find(self) != nullptr ? 1 : 0);
+  const io::MonotonicTime now = clock_.monotonic();
+  const MutexLock guard(mutex_);
+  ++round_;
+  // Stateless nodes have a new id at each start, so the map would otherwise grow forever.
+  std::erase_if(known_, [&](const auto& one) {
+    return one.first != self && !one.second.in_flight && members.find(one.first) == nullptr;
+  });
+  std::vector<PingCandidate> candidates;
+  for (const MemberState& member : members) {
+    if (member.id == self) continue;
+    const auto [entry, is_new] = known_.try_emplace(member.id);
+    Peer& peer = entry->second;
+    if (is_new) peer.order = std::hash<std::string>{}(self.value() + member.id.value());
+    // The cluster may have grown since the response.
+    if (peer.heartbeat) peer.heartbeat->validity = std::max(peer.heartbeat->validity, heartbeat_validity(peers));
+    if (peer.in_flight) {
+      set_state(member.id, peer, State::silent);  // The others hear of it without waiting for the timeout.
+      continue;
+    }
+    candidates.push_back({.id = member.id,
+                          .urgency = urgency_of(peer, member, now),
+                          .last_round = peer.last_round,
+                          .order = peer.order});
+  }
+  std::vector<io::NodeId> chosen = choose_pings(std::move(candidates), peers);
+  for (const io::NodeId& id : chosen) {
+    const MemberState& member = *members.find(id);
+    Peer& peer = known_.at(id);
+    peer.boot = member.record.boot;
+    peer.alive = member.alive;
+    peer.in_flight = true;
+    peer.in_doubt = false;
+    peer.last_round = round_;
+  }
+  return chosen;
 }
 
 io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
   auto call = peers_.call(id, {.verb = "ping", .arguments = "{}", .body = nullptr});
   const auto response = co_await io::with_deadline(heartbeat_timeout, std::move(call));
   if (response) {
-    const auto pong = nlohmann::json::parse(response->result, nullptr, false);
-    // Older versions do not send the fields "sending", "leaving" and "identifies".
-    if (pong.is_object() && text_in(pong, "node") == id.value()) {
-      record(id,
-             {.at = clock_.monotonic(),
-              .sending = number_in(pong, "sending").value_or(0),
-              .leaving = flag_in(pong, "leaving"),
-              .identifies = flag_in(pong, "identifies")},
-             {.load = load_in(pong),
-              .failed_pings = 0,
-              .error = {},
-              .reverse_error = text_in(pong, "error").value_or("")});
-    }
+    receive_pong(id, response->result);
+  } else {
+    record_failure(id, response.error());
   }
-  if (!response) record_failure(id, response.error());
   const MutexLock guard(mutex_);
-  pings_in_flight_.erase(id);
+  known_.at(id).in_flight = false;
+}
+
+// Older versions do not send the fields "sending", "leaving", "identifies" and "changes".
+void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& text) {
+  const auto pong = nlohmann::json::parse(text, nullptr, false);
+  if (!pong.is_object() || text_in(pong, "node") != id.value()) return;
+  record(id,
+         {.at = clock_.monotonic(),
+          .validity = heartbeat_validity(std::max<std::size_t>(members_.members().size(), 1) - 1),
+          .sending = number_in(pong, "sending").value_or(0),
+          .leaving = flag_in(pong, "leaving"),
+          .identifies = flag_in(pong, "identifies")},
+         {.load = load_in(pong), .failed_pings = 0, .error = {}, .reverse_error = text_in(pong, "error").value_or("")});
+  const auto changes = pong.find("changes");
+  if (changes == pong.end() || !changes->is_object()) return;
+  for (const auto& [member, state] : changes->items()) {
+    if (state.is_number_unsigned()) compare_state(io::NodeId(member), static_cast<State>(state.get<std::uint8_t>()));
+  }
 }
 
 void HeartbeatMonitor::record(const io::NodeId& id, Heartbeat heartbeat, Report report) {
   const MutexLock guard(mutex_);
-  heartbeats_[id] = heartbeat;
-  reports_[id] = std::move(report);
+  Peer& peer = known_[id];
+  peer.heartbeat = heartbeat;
+  peer.report = std::move(report);
+  set_state(id, peer, heartbeat.leaving ? State::leaving : State::responding);
 }
 
 void HeartbeatMonitor::record_failure(const io::NodeId& id, const Error& error) {
   if (error.code == ErrorCode::cancelled) return;
   const bool slow = error.code == ErrorCode::timeout;
   const MutexLock guard(mutex_);
-  Report& report = reports_[id];
-  ++report.failed_pings;
-  report.error = slow ? "no response in time" : error.message.substr(0, max_ping_error_bytes);
-  report.reverse_error.clear();
+  Peer& peer = known_.at(id);
+  ++peer.report.failed_pings;
+  peer.report.error = slow ? "no response in time" : error.message.substr(0, max_ping_error_bytes);
+  peer.report.reverse_error.clear();
   // A refused or broken connection invalidates the last response at once, so that a client that retries immediately is
   // not redirected to the same member. A single timeout does not, because the member may only be slow.
-  const auto known = heartbeats_.find(id);
-  if (!slow && known != heartbeats_.end()) known->second.unreachable = true;
+  if (!slow && peer.heartbeat) peer.heartbeat->unreachable = true;
+  set_state(id, peer, State::silent);
 }
 
-// Stateless nodes have a new id at each start, so the maps would otherwise grow forever.
-void HeartbeatMonitor::forget_all_but(const std::vector<MemberState>& members) {
-  const auto is_former = [&](const auto& entry) {
-    return entry.first != members_.self() && std::ranges::find(members, entry.first, &MemberState::id) == members.end();
-  };
+void HeartbeatMonitor::set_state(const io::NodeId& id, Peer& peer, State state) {
+  if (std::exchange(peer.state, state) == state) return;
+  std::erase_if(changes_, [&id](const StateChange& change) { return change.id == id; });
+  if (changes_.size() == max_state_changes) changes_.pop_front();
+  changes_.push_back({.id = id, .state = state, .at = clock_.monotonic()});
+}
+
+void HeartbeatMonitor::compare_state(const io::NodeId& id, State state) {
   const MutexLock guard(mutex_);
-  std::erase_if(heartbeats_, is_former);
-  std::erase_if(reports_, is_former);
+  const auto known = known_.find(id);
+  if (known != known_.end() && known->second.state != state) known->second.in_doubt = true;
+}
+
+std::vector<HeartbeatMonitor::StateChange> HeartbeatMonitor::recent_changes() const {
+  const io::MonotonicTime now = clock_.monotonic();
+  std::vector<StateChange> recent;
+  const MutexLock guard(mutex_);
+  std::ranges::copy_if(changes_, std::back_inserter(recent),
+                       [now](const StateChange& change) { return now - change.at <= state_change_ttl; });
+  return recent;
+}
+
+void HeartbeatMonitor::follow(const io::NodeId& id) const {
+  const MutexLock guard(mutex_);
+  const auto known = known_.find(id);
+  if (known != known_.end()) known->second.followed_until = clock_.monotonic() + follow_duration;
 }
 
 HeartbeatMonitor::Report HeartbeatMonitor::report(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
-  const auto known = reports_.find(id);
-  return known == reports_.end() ? Report() : known->second;
+  const auto known = known_.find(id);
+  return known == known_.end() ? Report() : known->second.report;
+}
+
+// Returns null if the member has not responded yet.
+const HeartbeatMonitor::Heartbeat* HeartbeatMonitor::last_heartbeat(const io::NodeId& id) const {
+  const auto known = known_.find(id);
+  return known != known_.end() && known->second.heartbeat ? &*known->second.heartbeat : nullptr;
 }
 
 bool HeartbeatMonitor::leaving(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
-  const auto known = heartbeats_.find(id);
-  return known != heartbeats_.end() && known->second.leaving;
+  const Heartbeat* last = last_heartbeat(id);
+  return last != nullptr && last->leaving;
 }
 
 bool HeartbeatMonitor::identifies(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
-  const auto known = heartbeats_.find(id);
-  return known == heartbeats_.end() || known->second.identifies;
+  const Heartbeat* last = last_heartbeat(id);
+  return last == nullptr || last->identifies;
 }
 
 std::optional<std::uint64_t> HeartbeatMonitor::fresh(const io::NodeId& id) const {
   const MutexLock guard(mutex_);
-  const auto known = heartbeats_.find(id);
-  if (known == heartbeats_.end() || known->second.unreachable) return std::nullopt;
-  if (clock_.monotonic() - known->second.at > heartbeat_ttl) return std::nullopt;
-  return known->second.sending;
+  const Heartbeat* last = last_heartbeat(id);
+  if (last == nullptr || last->unreachable) return std::nullopt;
+  const io::Duration validity = known_.at(id).report.failed_pings == 0 ? last->validity : heartbeat_ttl;
+  if (clock_.monotonic() - last->at > validity) return std::nullopt;
+  return last->sending;
 }
 
 std::shared_ptr<const void> HeartbeatMonitor::sending(std::uint64_t bytes) {

@@ -1,21 +1,28 @@
-// HeartbeatMonitor pings every other member a few times a second to learn which members respond and how much they are
-// sending to clients. A liveness lease only shows that a member was alive some seconds ago. That is too old for
-// redirects, which require a response within the last second.
+// HeartbeatMonitor pings the other members a few times a second to learn which of them respond and how much they are
+// sending to clients. A liveness lease only shows that a member was alive some seconds ago, which is too old for
+// choosing the target of a redirect or a relay.
+//
+// In a large cluster, a round reaches only some members (ping_schedule.h). A response then names the members whose
+// state has just changed, and the caller pings those itself, so a failure is soon known everywhere. This is the
+// dissemination of SWIM (Das, Gupta and Motivala, 2002), except that a node believes only its own pings (ADR 53).
 //
 // Thread safety: call run() on the scope's executor. The other methods are thread-safe. The constructor's arguments
 // must outlive this object, and the scope must be closed before it is destroyed.
 #pragma once
 
 #include <atomic>
+#include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "base/mutex.h"
 #include "cluster/membership/membership.h"
+#include "cluster/membership/ping_schedule.h"
 #include "cluster/peer_dispatch.h"
 #include "io/clock.h"
 #include "io/scope.h"
@@ -27,6 +34,9 @@ inline constexpr io::Duration heartbeat_timeout = std::chrono::milliseconds(800)
 inline constexpr io::Duration heartbeat_ttl = std::chrono::seconds(1);             // How long a response stays valid.
 // After this many failed pings in a row, a node tells the member that it cannot reach it.
 inline constexpr std::uint64_t failed_pings_to_report = 5;
+// A member that has failed at most this many pings may be in the middle of a clean stop or a restart.
+inline constexpr std::uint64_t max_pings_while_stopping = 15;
+inline constexpr io::Duration follow_duration = std::chrono::seconds(3);  // See HeartbeatMonitor::follow().
 
 class HeartbeatMonitor {
  public:
@@ -43,7 +53,10 @@ class HeartbeatMonitor {
 
   // Returns how many bytes the member reported to be sending to clients, or nullopt if it has not responded within
   // heartbeat_ttl. The value for this node is also sampled once per interval, so that all values have a similar age.
+  // In a large cluster, an older response counts too, as long as the member has failed no ping since.
   std::optional<std::uint64_t> fresh(const io::NodeId& id) const;
+  // States that a request depends on the member. A large cluster then prefers it in every round for follow_duration.
+  void follow(const io::NodeId& id) const;
 
   // Announces that this node will stop soon, so that the other members stop redirecting clients to it.
   void begin_shutdown() { leaving_ = true; }
@@ -69,17 +82,44 @@ class HeartbeatMonitor {
  private:
   struct Heartbeat {
     io::MonotonicTime at;
+    io::Duration validity = heartbeat_ttl;  // How long it stays valid if no ping fails.
     std::uint64_t sending = 0;
     bool leaving = false;
     bool identifies = false;
     bool unreachable = false;  // The last ping was refused or disconnected.
   };
+  // The numbers are part of the peer protocol.
+  enum class State : std::uint8_t { responding = 0, leaving = 1, silent = 2 };
+  struct Peer {
+    std::optional<Heartbeat> heartbeat;  // The last response.
+    Report report;
+    State state = State::responding;
+    std::string boot;  // `boot` and `alive` are those of the member's records at the last ping.
+    bool alive = false;
+    bool in_flight = false;
+    bool in_doubt = false;
+    std::uint64_t last_round = 0;  // 0 until the first ping.
+    std::uint64_t order = 0;       // See PingCandidate::order.
+    io::MonotonicTime followed_until;
+  };
+  struct StateChange {
+    io::NodeId id;
+    State state = State::responding;
+    io::MonotonicTime at;
+  };
   io::Task<void> loop(io::TaskScope& scope);
+  std::vector<io::NodeId> begin_round(const MemberList& members);
+  static PingUrgency urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now);
   io::Task<void> ping(io::NodeId id);
   std::string encode_pong(const io::NodeId& from, const std::string& boot);
+  void receive_pong(const io::NodeId& id, const std::string& text);
   void record(const io::NodeId& id, Heartbeat heartbeat, Report report);
   void record_failure(const io::NodeId& id, const Error& error);
-  void forget_all_but(const std::vector<MemberState>& members);
+  void set_state(const io::NodeId& id, Peer& peer, State state) HANSA_REQUIRES(mutex_);
+  // Has the member pinged soon if this node has not seen it in `state`.
+  void compare_state(const io::NodeId& id, State state);
+  std::vector<StateChange> recent_changes() const;
+  const Heartbeat* last_heartbeat(const io::NodeId& id) const HANSA_REQUIRES(mutex_);
 
   io::PeerNetwork& peers_;
   const Membership& members_;
@@ -89,9 +129,9 @@ class HeartbeatMonitor {
   const std::shared_ptr<std::atomic<std::uint64_t>> sending_ = std::make_shared<std::atomic<std::uint64_t>>(0);
   std::atomic<bool> leaving_ = false;
   mutable Mutex mutex_;
-  std::map<io::NodeId, Heartbeat> heartbeats_ HANSA_GUARDED_BY(mutex_);
-  std::map<io::NodeId, Report> reports_ HANSA_GUARDED_BY(mutex_);
-  std::set<io::NodeId> pings_in_flight_ HANSA_GUARDED_BY(mutex_);
+  mutable std::map<io::NodeId, Peer> known_ HANSA_GUARDED_BY(mutex_);  // The members, including this node.
+  std::deque<StateChange> changes_ HANSA_GUARDED_BY(mutex_);           // The latest last.
+  std::uint64_t round_ HANSA_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace hansa::cluster

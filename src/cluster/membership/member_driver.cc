@@ -1,5 +1,6 @@
 #include "cluster/membership/member_driver.h"
 
+#include "cluster/membership/scaling.h"
 #include "io/wait.h"
 
 namespace hansa::cluster {
@@ -8,6 +9,7 @@ namespace {
 constexpr io::Duration registration_retry_delay = std::chrono::milliseconds(300);
 constexpr std::uint64_t significant_disk_change = 64 * MiB;  // change in free disk space
 constexpr std::uint64_t significant_traffic = 1 * MiB;       // bytes sent plus bytes received
+constexpr std::uint64_t urgent_disk_fraction = 8;            // A change of this part of the free space cannot wait.
 
 std::uint64_t absolute_difference(std::uint64_t a, std::uint64_t b) {
   return a > b ? a - b : b - a;
@@ -20,6 +22,12 @@ bool is_significant_change(const catalog::AliveRecord& before, const catalog::Al
          absolute_difference(before.disk_available, now.disk_available) >= significant_disk_change ||
          absolute_difference(before.sent, now.sent) + absolute_difference(before.received, now.received) >=
              significant_traffic;
+}
+
+// Returns true if other members act on the change, as opposed to showing it or using it as a hint.
+bool is_urgent_change(const catalog::AliveRecord& before, const catalog::AliveRecord& now) {
+  return before.may_leave_at != now.may_leave_at ||
+         absolute_difference(before.disk_available, now.disk_available) > before.disk_available / urgent_disk_fraction;
 }
 
 }  // namespace
@@ -127,10 +135,20 @@ io::Task<void> MemberDriver::alive_loop() {
   }
 }
 
+// Every member applies every commit, so each one publishes less often in a large cluster.
+io::Duration MemberDriver::figures_interval() const {
+  auto view = catalog_.snapshot();
+  if (!view) return alive_interval;
+  const auto layout = view->layout();
+  return layout && *layout ? scaled_interval(alive_interval, (*layout)->record.members.size()) : alive_interval;
+}
+
 io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
   catalog::AliveRecord load = load_();
   load.boot = record_.get().boot;
-  if (!force && !is_significant_change(published_, load)) co_return Result<void>{};
+  since_published_ += alive_interval;
+  const bool due = since_published_ >= figures_interval() || is_urgent_change(published_, load);
+  if (!force && !(due && is_significant_change(published_, load))) co_return Result<void>{};
   if (lease_ == nullptr || !lease_->alive()) {
     HANSA_CO_TRY(lease_, co_await store_.lease(alive_ttl));
   }
@@ -140,6 +158,7 @@ io::Task<Result<void>> MemberDriver::publish_liveness(bool force) {
   auto done = co_await catalog_.submit(std::move(plan));
   if (!done) co_return std::move(done).error();
   published_ = load;
+  since_published_ = {};
   co_return Result<void>{};
 }
 

@@ -25,7 +25,7 @@ namespace hansa::cluster {
 
 // The TTL of the liveness lease.
 inline constexpr io::Duration alive_ttl = std::chrono::seconds(2);
-// How often the load figures are published, if they have changed.
+// How often the load figures are published, if they have changed. It is scaled in a large cluster (scaling.h).
 inline constexpr io::Duration alive_interval = std::chrono::seconds(2);
 inline constexpr io::Duration layout_interval = std::chrono::milliseconds(500);
 // How long start() retries, which lets the liveness lease of the previous run expire.
@@ -57,6 +57,7 @@ class MemberDriver {
   bool has_left() const;
   bool has_liveness_record() const;
   io::Task<void> alive_loop();
+  io::Duration figures_interval() const;
   io::Task<Result<void>> publish_liveness(bool again);
   io::Task<void> layout_loop();
   // The work that the leader of the task "layout" has to do.
@@ -78,7 +79,8 @@ class MemberDriver {
   catalog::Revision started_at_ = 0;  // node/<id> was written at this revision or later.
   std::unique_ptr<meta::Lease> lease_;
   catalog::AliveRecord published_;
-  LayoutWork layout_work_;  // Cached. It changes only when the view does.
+  io::Duration since_published_{};  // Counted in rounds of alive_loop().
+  LayoutWork layout_work_;          // Cached. It changes only when the view does.
   std::atomic<bool> displaced_ = false;
 };
 

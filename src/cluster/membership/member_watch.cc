@@ -27,8 +27,11 @@ io::Task<void> MemberWatch::loop() {
 
 void MemberWatch::check() {
   const auto members = members_.members();
-  MemberNames names;
-  for (const MemberState& member : members) names.add(member.id.value(), member.record);
+  const auto name_of = [&members](const std::string& id) {
+    MemberNames names;
+    for (const MemberState& member : members) names.add(member.id.value(), member.record);
+    return names.of(id);
+  };
   std::map<io::NodeId, Contact> contacts;
   for (const MemberState& member : members) {
     if (member.id == members_.self()) continue;
@@ -37,9 +40,9 @@ void MemberWatch::check() {
     const bool was_down = contact.silent_checks == max_silent_checks;
     if (heartbeats_.fresh(member.id)) {
       contact = {.heard = true, .silent_checks = 0};
-      if (was_down) log_.info("a member is responding again", {{"member", names.of(id)}, {"node", id}});
+      if (was_down) log_.info("a member is responding again", {{"member", name_of(id)}, {"node", id}});
     } else if (!was_down && ++contact.silent_checks == max_silent_checks) {
-      log_.warn("a member is not responding", {{"member", names.of(id)},
+      log_.warn("a member is not responding", {{"member", name_of(id)},
                                                {"node", id},
                                                {"address", member.record.addresses.peer},
                                                {"error", heartbeats_.report(member.id).error}});

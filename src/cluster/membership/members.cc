@@ -1,6 +1,9 @@
 #include "cluster/membership/members.h"
 
 #include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 namespace hansa::cluster {
 
@@ -11,16 +14,27 @@ Result<std::unique_ptr<Members>> Members::open(meta::MetadataStore& store, catal
     HANSA_TRY(auto view, catalog.snapshot());
     revision = view.revision();
   }
-  const auto listener = [changes = &members->changes_](const meta::ChangeSet& set) {
-    const auto concerns = [](const meta::Change& change) {
-      const std::string_view key = change.now.key;
-      return key.starts_with("node/") || key.starts_with("alive/") || key.starts_with("holds/") ||
-             key == catalog::keys::layout;
-    };
-    if (set.more || std::ranges::any_of(set.changes, concerns)) ++*changes;
-  };
+  const auto listener = [raw = members.get()](const meta::ChangeSet& set) { raw->note(set); };
   HANSA_TRY(members->subscription_, store.follow(revision, listener));
   return members;
+}
+
+void Members::note(const meta::ChangeSet& set) {
+  const MutexLock guard(outdated_mutex_);
+  if (set.more) outdated_.all = true;
+  for (const meta::Change& change : set.changes) {
+    const std::string_view key = change.now.key;
+    if (key.starts_with("node/") || key == catalog::keys::layout) {
+      outdated_.all = true;
+    } else if (key.starts_with("alive/") || key.starts_with("holds/")) {
+      outdated_.members.emplace(key.substr(key.find('/') + 1));
+    }
+  }
+}
+
+Members::Outdated Members::take_outdated() const {
+  const MutexLock guard(outdated_mutex_);
+  return std::exchange(outdated_, {});
 }
 
 Result<MemberState> member_state(catalog::Snapshot& view, catalog::Member entry, const catalog::ClusterLayout& layout) {
@@ -48,27 +62,43 @@ Result<MemberState> member_state(catalog::Snapshot& view, catalog::Member entry,
   return state;
 }
 
-Result<std::vector<MemberState>> Members::load() const {
+Result<MemberList> Members::load_all() const {
   HANSA_TRY(auto view, catalog_.snapshot());
   HANSA_TRY(const auto layout, view.layout());
   HANSA_TRY(auto nodes, view.nodes());
+  const catalog::ClusterLayout none;
   std::vector<MemberState> out;
   for (auto& entry : nodes) {
     if (entry.record.state == catalog::NodeState::gone) continue;
-    HANSA_TRY(auto state, member_state(view, std::move(entry), layout ? layout->record : catalog::ClusterLayout{}));
+    HANSA_TRY(auto state, member_state(view, std::move(entry), layout ? layout->record : none));
     out.push_back(std::move(state));
   }
-  return out;
+  return MemberList(std::move(out));
 }
 
-std::vector<MemberState> Members::members() const {
+// The view may already have a later change to a node record or the layout. The feed then reports it next.
+Result<MemberList> Members::load_some(const MemberList& previous, const std::set<std::string>& ids) const {
+  HANSA_TRY(auto view, catalog_.snapshot());
+  HANSA_TRY(const auto layout, view.layout());
+  const catalog::ClusterLayout none;
+  std::vector<MemberState> out(previous.begin(), previous.end());
+  for (MemberState& member : out) {
+    if (!ids.contains(member.id.value())) continue;
+    HANSA_TRY(auto node, view.node(member.id.value()));
+    if (!node) continue;
+    catalog::Member entry{member.id.value(), std::move(node->record), node->mod};
+    HANSA_TRY(member, member_state(view, std::move(entry), layout ? layout->record : none));
+  }
+  return MemberList(std::move(out));
+}
+
+MemberList Members::members() const {
   const MutexLock guard(mutex_);
-  const std::uint64_t changes = changes_;
-  if (changes == loaded_changes_) return members_;
-  auto fresh = load();
-  if (!fresh) return members_;
-  members_ = std::move(*fresh);
-  loaded_changes_ = changes;
+  const Outdated outdated = take_outdated();
+  if (loaded_ && !outdated.all && outdated.members.empty()) return members_;
+  auto fresh = loaded_ && !outdated.all ? load_some(members_, outdated.members) : load_all();
+  loaded_ = fresh.has_value();
+  if (fresh) members_ = *std::move(fresh);
   return members_;
 }
 

@@ -1,13 +1,13 @@
-// Members implements Membership on this node's view of the catalog. It caches the member list, and reloads it after a
-// change to a node record, a liveness record, a watermark or the layout. If the view cannot be read, it returns the
-// previous list.
+// Members implements Membership on this node's view of the catalog. It caches the member list. After a change to a
+// liveness record or a watermark it reads that member again, and after a change to a node record or the layout all of
+// them. If the view cannot be read, it returns the previous list.
 //
 // Thread safety: all methods are thread-safe.
 #pragma once
 
-#include <atomic>
 #include <memory>
-#include <vector>
+#include <set>
+#include <string>
 
 #include "base/mutex.h"
 #include "catalog/catalog.h"
@@ -21,19 +21,28 @@ class Members final : public Membership {
   static Result<std::unique_ptr<Members>> open(meta::MetadataStore& store, catalog::Catalog& catalog, io::NodeId self);
 
   const io::NodeId& self() const override { return self_; }
-  std::vector<MemberState> members() const override;
+  MemberList members() const override;
 
  private:
   Members(catalog::Catalog& catalog, io::NodeId self) : catalog_(catalog), self_(std::move(self)) {}
-  Result<std::vector<MemberState>> load() const;
+  // What the cached list lacks.
+  struct Outdated {
+    bool all = false;
+    std::set<std::string> members;
+  };
+  void note(const meta::ChangeSet& set);
+  Outdated take_outdated() const;
+  Result<MemberList> load_all() const;
+  Result<MemberList> load_some(const MemberList& previous, const std::set<std::string>& ids) const;
 
   catalog::Catalog& catalog_;
   const io::NodeId self_;
-  // Counts the relevant changes in the store.
-  mutable std::atomic<std::uint64_t> changes_ = 1;
   mutable Mutex mutex_;
-  mutable std::uint64_t loaded_changes_ HANSA_GUARDED_BY(mutex_) = 0;  // The value of changes_ at the last load.
-  mutable std::vector<MemberState> members_ HANSA_GUARDED_BY(mutex_);
+  mutable MemberList members_ HANSA_GUARDED_BY(mutex_);
+  mutable bool loaded_ HANSA_GUARDED_BY(mutex_) = false;  // The last attempt to read the view succeeded.
+  // The store's thread takes this mutex, so it is never held while the view is read.
+  mutable Mutex outdated_mutex_;
+  mutable Outdated outdated_ HANSA_GUARDED_BY(outdated_mutex_);
   // Declared last, so that it is destroyed before the fields that its listener uses.
   std::unique_ptr<meta::Subscription> subscription_;
 };

@@ -3,10 +3,13 @@
 // H4).
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "catalog/records/member_records.h"
@@ -40,12 +43,33 @@ struct MemberState {
   std::shared_ptr<const catalog::ReplicationWatermark> watermark;  // Null if the member has not published one yet.
 };
 
+// An immutable list of members, sorted by id. Copies share the elements, which are valid as long as one copy exists.
+class MemberList {
+ public:
+  explicit MemberList(std::vector<MemberState> sorted = {})
+      : members_(std::make_shared<const std::vector<MemberState>>(std::move(sorted))) {}
+
+  const MemberState* begin() const { return members_->data(); }
+  const MemberState* end() const { return begin() + size(); }
+  std::size_t size() const { return members_->size(); }
+  bool empty() const { return members_->empty(); }
+  const MemberState& operator[](std::size_t index) const { return (*members_)[index]; }
+  // Returns null if there is no such member.
+  const MemberState* find(const io::NodeId& id) const {
+    const MemberState* found = std::ranges::lower_bound(begin(), end(), id, {}, &MemberState::id);
+    return found != end() && found->id == id ? found : nullptr;
+  }
+
+ private:
+  std::shared_ptr<const std::vector<MemberState>> members_;
+};
+
 class Membership {
  public:
   virtual ~Membership() = default;
   virtual const io::NodeId& self() const = 0;
-  // Returns all members that have not left the cluster, sorted by id. It is cheap and thread-safe.
-  virtual std::vector<MemberState> members() const = 0;
+  // Returns all members that have not left the cluster. It is cheap and thread-safe.
+  virtual MemberList members() const = 0;
 };
 
 }  // namespace hansa::cluster

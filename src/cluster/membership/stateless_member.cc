@@ -31,9 +31,7 @@ void StatelessMember::run(io::TaskScope& scope) {
 }
 
 bool StatelessMember::is_registered() const {
-  const auto members = ports_.members.members();
-  return lease_ != nullptr && lease_->alive() &&
-         std::ranges::find(members, ports_.members.self(), &MemberState::id) != members.end();
+  return lease_ != nullptr && lease_->alive() && ports_.members.members().find(ports_.members.self()) != nullptr;
 }
 
 io::Task<Result<void>> StatelessMember::restore_registration() {

@@ -28,8 +28,6 @@
 namespace hansa::cluster {
 
 inline constexpr io::Duration registration_check_interval = std::chrono::seconds(1);
-// A member that has failed at most this many pings may be in the middle of a clean stop.
-inline constexpr std::uint64_t max_pings_while_stopping = 15;
 
 class StatelessMember {
  public:

@@ -31,6 +31,7 @@ std::optional<io::NodeId> Relays::choose(const io::NodeId& except) {
   const bool keep = now - chosen_at_ < options_.target_affinity && std::ranges::find(order, chosen_) != order.end();
   if (!keep) chosen_ = std::move(order.front());
   chosen_at_ = now;
+  ports_.heartbeats.follow(chosen_);
   return chosen_;
 }
 

@@ -1,14 +1,18 @@
 #include "cluster/routing/client_url_monitor.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
+
+#include "cluster/membership/scaling.h"
 
 namespace hansa::cluster {
 namespace {
 
 constexpr int probe_status_ready = 200;
 constexpr int probe_status_not_ready = 503;
-constexpr std::size_t max_shown_node_id = 64;  // Any server may answer at a wrong URL, so its text is cut.
+constexpr std::size_t max_shown_node_id = 64;   // Any server may answer at a wrong URL, so its text is cut.
+constexpr std::int64_t probe_pause_steps = 64;  // The number of different pauses in a large cluster.
 
 Error probe_not_confirmed() {
   return make_error(ErrorCode::unavailable, "the member did not answer the probe as ready");
@@ -59,8 +63,8 @@ io::Task<void> ClientUrlMonitor::discover(io::TaskScope& scope, UrlProber& probe
 // The only member of a cluster is not probed, because no client is redirected to it.
 bool ClientUrlMonitor::is_current(const io::NodeId& id, const std::string& url) const {
   const auto members = ports_.members.members();
-  const auto member = std::ranges::find(members, id, &MemberState::id);
-  return members.size() > 1 && member != members.end() && member->record.addresses.client == url;
+  const MemberState* member = members.find(id);
+  return members.size() > 1 && member != nullptr && member->record.addresses.client == url;
 }
 
 bool ClientUrlMonitor::responds(const io::NodeId& id) const {
@@ -83,13 +87,14 @@ io::Task<void> ClientUrlMonitor::watch(io::NodeId id, std::string url, UrlProber
 io::Task<void> ClientUrlMonitor::probe_once(io::NodeId id, std::string url, UrlProber& prober) {
   std::vector<Waiter> waiters;
   ProbeConnection connection = ProbeConnection::pooled;
+  const io::Duration max_age = scaled_interval(max_fresh_probe_age, ports_.members.members().size());
   {
     const MutexLock guard(mutex_);
     Target& target = targets_.at(id);
     waiters.swap(target.waiters);
     const io::MonotonicTime now = ports_.clock.monotonic();
     target.probing_since = now;
-    if (waiters.empty() || !target.ready || now - target.last_fresh_probe >= max_fresh_probe_age) {
+    if (waiters.empty() || !target.ready || now - target.last_fresh_probe >= max_age) {
       connection = ProbeConnection::fresh;
       target.last_fresh_probe = now;
     }
@@ -134,9 +139,18 @@ void ClientUrlMonitor::record(const io::NodeId& id, const ProbeVerdict& verdict,
   }
 }
 
+// A member that responds but is not usable gets no redirect that would probe it, so its pause is not scaled.
 io::Duration ClientUrlMonitor::pause_after_probe(const io::NodeId& id) const {
+  const std::size_t members = ports_.members.members().size();
+  const bool member_responds = ports_.heartbeats.fresh(id).has_value();
   const MutexLock guard(mutex_);
-  return targets_.at(id).reported() ? reported_probe_interval : probe_interval;
+  const Target& target = targets_.at(id);
+  if (target.reported()) return scaled_interval(reported_probe_interval, members);
+  if (!target.ready && member_responds) return probe_interval;
+  // All targets begin together. Pauses of different lengths keep their probes from staying together.
+  const io::Duration added = scaled_interval(probe_interval, members) - probe_interval;
+  const auto part = static_cast<std::int64_t>(std::hash<std::string>{}(id.value()) % probe_pause_steps);
+  return probe_interval + added + added * part / (4 * probe_pause_steps);
 }
 
 io::Task<Result<void>> ClientUrlMonitor::wait_for_request(io::NodeId id) {
@@ -166,6 +180,7 @@ io::Task<Result<void>> ClientUrlMonitor::wait_for_probe(io::NodeId id, std::stri
 }
 
 io::Task<bool> ClientUrlMonitor::confirm(io::NodeId id, std::string url) {
+  ports_.heartbeats.follow(id);  // The redirect changes the member's load.
   auto wait = wait_for_probe(std::move(id), std::move(url));
   const auto answered = co_await io::with_deadline(max_probe_wait, std::move(wait));
   co_return answered.has_value();

@@ -23,7 +23,7 @@ namespace hansa::cluster {
 
 // The longest time that a request waits for the target of its redirect to answer.
 inline constexpr io::Duration max_probe_wait = std::chrono::milliseconds(250);
-// The time between periodic probes of one member.
+// The time between periodic probes of one member. This and the next two are scaled in a large cluster (scaling.h).
 inline constexpr io::Duration probe_interval = std::chrono::seconds(1);
 // The same for a URL that has been reported. It is longer because a failing name lookup can occupy a thread.
 inline constexpr io::Duration reported_probe_interval = std::chrono::seconds(5);

@@ -47,7 +47,7 @@ void TrafficHistory::spread(Series& series, double sent, double received, io::Mo
   }
 }
 
-void TrafficHistory::add_sample(Series& series, const Sample& sample, io::MonotonicTime now) {
+void TrafficHistory::add_sample(Series& series, const Sample& sample, io::MonotonicTime now, io::Duration max_spread) {
   const bool restarted = sample.boot != series.boot || sample.sent < series.sent || sample.received < series.received;
   const std::uint64_t sent = restarted ? sample.sent : sample.sent - series.sent;
   const std::uint64_t received = restarted ? sample.received : sample.received - series.received;
@@ -55,7 +55,7 @@ void TrafficHistory::add_sample(Series& series, const Sample& sample, io::Monoto
   if (sent + received > 0) {
     // After a gap in the samples, the traffic may have occurred at any time during the gap.
     const bool after_gap = now - series.sampled > history_spread;
-    const io::MonotonicTime recent = std::max(series.changed, now + -history_spread);
+    const io::MonotonicTime recent = std::max(series.changed, now + -max_spread);
     spread(series, static_cast<double>(sent), static_cast<double>(received), after_gap ? series.sampled : recent, now);
     series.changed = now;
   }
@@ -67,13 +67,14 @@ void TrafficHistory::add_sample(Series& series, const Sample& sample, io::Monoto
 
 void TrafficHistory::record(const std::vector<Sample>& members, io::MonotonicTime now) {
   if (!first_) first_ = now;
+  members_ = std::min(members.size(), history_members);
   const Step newest = step_of(now);
   std::erase_if(series_,
                 [newest](const auto& entry) { return newest - step_of(entry.second.sampled) > history_steps; });
   for (const Sample& sample : members) {
     const auto found = series_.find(sample.id);
     if (found != series_.end()) {
-      add_sample(found->second, sample, now);
+      add_sample(found->second, sample, now, scaled_interval(history_spread, members_));
       continue;
     }
     if (series_.size() >= history_members) continue;
@@ -90,7 +91,7 @@ void TrafficHistory::record(const std::vector<Sample>& members, io::MonotonicTim
 std::vector<TrafficHistory::Member> TrafficHistory::show(io::MonotonicTime now) const {
   std::vector<Member> out;
   if (!first_) return out;
-  const Step end = step_of(now + -history_settle);  // The first step that is not shown.
+  const Step end = step_of(now + -scaled_interval(history_settle, members_));  // The first step that is not shown.
   const Step begin = std::max(step_of(*first_), end - std::min<Step>(end, history_steps));
   for (const auto& [id, series] : series_) {
     Member member{.id = id, .sent = {}, .received = {}};

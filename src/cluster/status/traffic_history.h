@@ -16,15 +16,17 @@
 #include <string>
 #include <vector>
 
+#include "cluster/membership/scaling.h"
 #include "io/time.h"
 
 namespace hansa::cluster {
 
 inline constexpr io::Duration history_step = std::chrono::seconds(5);
-inline constexpr std::size_t history_steps = 120;   // The number of steps that are shown.
-inline constexpr std::size_t history_members = 64;  // Further members have no history.
+inline constexpr std::size_t history_steps = 120;    // The number of steps that are shown.
+inline constexpr std::size_t history_members = 256;  // Further members have no history.
 // Members publish their counters every few seconds, and only after a large enough change. An increase is therefore
-// attributed to this period before the sample, and not to the whole time since the last change.
+// attributed to this period before the sample, and not to the whole time since the last change. Both this and
+// history_settle are scaled in a large cluster, whose members publish less often (cluster/membership/scaling.h).
 inline constexpr io::Duration history_spread = std::chrono::seconds(4);
 // Traffic may be reported this late, so a step is shown only this long after its end.
 inline constexpr io::Duration history_settle = std::chrono::seconds(3);
@@ -54,7 +56,8 @@ class TrafficHistory {
 
  private:
   // The extra steps collect traffic before they are shown.
-  static constexpr std::size_t kept_steps = history_steps + 4;
+  static constexpr std::size_t kept_steps =
+      history_steps + 4 + static_cast<std::size_t>(scaled_interval(history_settle, history_members) / history_step);
   using Step = std::uint64_t;  // The number of steps since the origin of the clock.
   struct Cell {
     Step step = 0;
@@ -70,11 +73,12 @@ class TrafficHistory {
     io::MonotonicTime changed;  // The time of the last sample that showed an increase.
     std::array<Cell, kept_steps> cells;
   };
-  static void add_sample(Series& series, const Sample& sample, io::MonotonicTime now);
+  static void add_sample(Series& series, const Sample& sample, io::MonotonicTime now, io::Duration max_spread);
   static void spread(Series& series, double sent, double received, io::MonotonicTime from, io::MonotonicTime to);
   static Cell& cell(Series& series, Step step);
 
   std::map<std::string, Series> series_;
+  std::size_t members_ = 0;                 // The number of samples in the last call of record().
   std::optional<io::MonotonicTime> first_;  // The time of the first sample.
 };
 

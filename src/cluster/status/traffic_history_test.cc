@@ -123,7 +123,7 @@ TEST(TrafficHistory, KeepsNoMoreMembersThanItsLimit) {
     all.push_back({.id = "n" + std::to_string(i), .boot = "1", .sent = 0, .received = 0});
   }
   history.record(all, at(0));
-  EXPECT_EQ(history.show(at(10)).size(), history_members);
+  EXPECT_EQ(history.show(at(100)).size(), history_members);
   all.front().id = "new";  // Members without a sample in the whole window make space for new ones.
   history.record({all.front()}, at(1000));
   EXPECT_EQ(only(history, 1010).id, "new");

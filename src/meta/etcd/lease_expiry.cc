@@ -11,6 +11,8 @@ namespace {
 // Two intervals must be shorter than the time that a starting node waits for the lease of its previous run.
 constexpr io::Duration expiry_check_interval = std::chrono::seconds(4);
 constexpr std::size_t max_leased_keys = 10'000;  // The number of keys checked per prefix.
+// With more keys, the check first compares their number, so that its traffic does not grow with the cluster.
+constexpr std::size_t max_keys_listed_at_once = 10;
 
 }  // namespace
 
@@ -55,6 +57,13 @@ io::Task<Result<std::map<std::string, Revision>>> EtcdStore::find_expired_keys()
     if (shown.empty()) continue;
     RangeRequest request{.key = key(kind), .end = prefix_end(key(kind)), .keys_only = true};
     const auto call = [&request](Channel& channel, io::Duration deadline) { return channel.range(request, deadline); };
+    if (shown.size() > max_keys_listed_at_once) {
+      // An expiry can hide behind a new key only until the view has that key, so the next check finds it.
+      request.count_only = true;
+      HANSA_CO_TRY(const RangeReply counted, co_await endpoints_.read<RangeReply>(call));
+      if (counted.count == shown.size()) continue;
+      request.count_only = false;
+    }
     HANSA_CO_TRY(const RangeReply reply, co_await endpoints_.read<RangeReply>(call));
     for (const auto& record : reply.values) shown.erase(record.key.substr(options_.prefix.size()));
     // A stale read may predate the creation of the key (H2).

@@ -23,6 +23,7 @@ io::Task<Result<T>> while_responding(const cluster::HeartbeatMonitor& heartbeats
   int silent = 0;
   io::StallLimit limit = [] { return owner_ping_timeout / checks; };
   io::ProgressCounter responding = [&] {
+    heartbeats.follow(owner);
     silent = heartbeats.fresh(owner) ? 0 : silent + 1;
     return silent > checks ? progress : ++progress;
   };

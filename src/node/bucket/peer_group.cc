@@ -155,14 +155,15 @@ std::vector<io::NodeId> PeerGroup::ranked_writers() const {
     group.push_back(std::move(id));
   }
   ranked.insert(ranked.end(), leaving.begin(), leaving.end());
+  heartbeats_.follow(ranked.front());
   return ranked;
 }
 
 std::optional<std::string> PeerGroup::address_of(const io::NodeId& id) const {
-  for (const auto& member : members_->members()) {
-    if (member.id == id && !member.record.addresses.peer.empty()) return member.record.addresses.peer;
-  }
-  return std::nullopt;
+  const auto members = members_->members();
+  const cluster::MemberState* member = members.find(id);
+  if (member == nullptr || member->record.addresses.peer.empty()) return std::nullopt;
+  return member->record.addresses.peer;
 }
 
 std::vector<cluster::TrafficHistory::Sample> PeerGroup::traffic_of_others() const {

@@ -120,9 +120,9 @@ io::Task<SessionSearch::PeerClaims> SessionSearch::collect_claims(Query query, b
   PeerClaims replies;
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
-  for (auto& member : deps_.members.members()) {
+  for (const auto& member : deps_.members.members()) {
     if (member.id == deps_.members.self() || (only_live && !member.alive)) continue;
-    scope.spawn("ask a peer for an upload", ask_peer(std::move(member), arguments, &replies));
+    scope.spawn("ask a peer for an upload", ask_peer(member, arguments, &replies));
   }
   co_await scope.join();
   co_return replies;

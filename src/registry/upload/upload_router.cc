@@ -213,9 +213,8 @@ io::Task<Result<UploadStatus>> UploadRouter::route(auth::Access who, UploadReque
 }
 
 bool UploadRouter::is_responsive(const io::NodeId& node) const {
-  const auto members = cluster_->members.members();
-  return std::ranges::find(members, node, &cluster::MemberState::id) != members.end() &&
-         cluster_->heartbeats.fresh(node);
+  cluster_->heartbeats.follow(node);
+  return cluster_->members.members().find(node) != nullptr && cluster_->heartbeats.fresh(node);
 }
 
 io::Task<Result<std::optional<io::NodeId>>> UploadRouter::find_owner(const UploadRequest& request,
