@@ -48,6 +48,8 @@ struct DiskStoreOptions {
   // Optional. Called after a corrupt blob was quarantined, and for a blob with read errors, which stays in place. Runs
   // on any thread, with no store lock held.
   std::function<void(const oci::Digest&)> on_corrupt;
+  // Optional. Called whenever a blob is stored or gets a new receipt. Runs on a pool thread, under the digest's lock.
+  std::function<void(const oci::Digest&)> on_receipt = nullptr;
 };
 
 class DiskBlobStore : public BlobStore, public BlobMaintenance {

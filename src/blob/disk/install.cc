@@ -196,6 +196,7 @@ void Store::abandon_installed_locked(const oci::Digest& digest, bool existed_bef
 }
 
 DurabilityReceipt Store::receipt_locked(const oci::Digest& digest) {
+  if (options_.on_receipt) options_.on_receipt(digest);
   const TickNumber tick = options_.current_tick();
   const MutexLock guard(mutex_);
   if (tick > pruned_at_) {

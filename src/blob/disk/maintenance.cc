@@ -98,6 +98,22 @@ io::Task<Result<std::size_t>> Store::sweep(std::vector<oci::Digest> digests,
   co_return co_await io::blocking(io::Pool::maintenance, std::move(work));
 }
 
+// The directory is not synced, because a file that reappears after a crash is simply dropped again.
+io::Task<Result<bool>> Store::drop(oci::Digest digest, std::function<bool(TickNumber)> may_drop) {
+  auto work = [this, &digest, &may_drop]() -> Result<bool> {
+    const MutexLock guard(lock_of(digest));
+    open_blobs_.drop(digest);  // As in move_to_trash(), any stat() served from the cache must precede the check.
+    if (!may_drop(options_.current_tick())) return false;
+    for (const std::string& path : {paths_.sidecar(digest), paths_.file(digest)}) {
+      const auto removed = disk_.remove(path);
+      if (!removed && removed.error().code != ErrorCode::not_found) return removed.error();
+    }
+    note_replaced_locked(digest);
+    return true;
+  };
+  co_return co_await io::blocking(io::Pool::maintenance, std::move(work));
+}
+
 // Works in pieces and checks for cancellation, because unlinking millions of files can take an hour.
 io::Task<Result<std::size_t>> Store::empty_trash() {
   const io::TaskContext& context = co_await io::current_context();

@@ -2,6 +2,8 @@
 // in plan.h, whose rules also apply here.
 #pragma once
 
+#include <set>
+#include <string>
 #include <string_view>
 
 #include "catalog/plan/plan.h"
@@ -27,7 +29,7 @@ Result<Plan> plan_put_watermark(const Planning& planning, std::string_view id, s
 
 // Sets the node to draining, after which its receipts no longer count. The plan is empty if it is already draining.
 // Fails with ErrorCode::not_found for an unknown member, and with ErrorCode::referenced if fewer than two active
-// members would remain.
+// members would remain, or fewer than the layout's number of replicas.
 Result<Plan> plan_drain(const Planning& planning, std::string_view id);
 
 // Sets a draining node back to active and keeps its watermark. If the node has already left, allows it to start again
@@ -39,7 +41,8 @@ Result<Plan> plan_undrain(const Planning& planning, std::string_view id);
 // - The node is no longer in the layout.
 // - The node is dead, or has consented through AliveRecord::may_leave_at.
 // - Every member of the layout is active and has a watermark at or after the layout's revision.
-// - Every exception of those watermarks is stored on a write quorum of members.
+// - Every exception of those watermarks is stored on a write quorum of members or, if the layout has a number of
+//   replicas, on its whole placement.
 Result<Plan> plan_leave(const Planning& planning, std::string_view id, const TaskLeadership& task);
 
 // Records the operator's decision that a dead member is permanently lost. The layout task removes it afterwards, and
@@ -53,7 +56,11 @@ Result<Plan> plan_forget(const Planning& planning, std::string_view id);
 // not wait: removing a member that is gone, adding back a member whose drain was undone, and adding a live node while
 // too few members are alive for the write quorum.
 //
+// A layout with a number of replicas instead changes to wanted_members() at once (placement_plan.h). `lost` names the
+// members that have been down for so long that others should take over their replicas. A changed zone or weight causes
+// a new layout in both cases.
+//
 // The write quorum is 2 once there are two members. It drops to 1 only if the operator forgets all members but one.
-Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& task);
+Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& task, const std::set<std::string>& lost = {});
 
 }  // namespace hansa::catalog

@@ -1,7 +1,11 @@
 #include <algorithm>
+#include <iterator>
+#include <tuple>
 
 #include "base/mutant.h"
+#include "catalog/placement/placement.h"
 #include "catalog/plan/member_plan.h"
+#include "catalog/plan/placement_plan.h"
 #include "catalog/plan/plan_parts.h"
 
 namespace hansa::catalog {
@@ -9,6 +13,10 @@ namespace hansa::catalog {
 namespace {
 
 using Node = Stored<NodeRecord>;
+
+// A commit has a limited number of compares. If a further member changes just before the commit, the effect is the same
+// as if it had changed just after it.
+constexpr std::size_t max_compared_members = 50;
 
 Error no_member(std::string_view id) {
   return make_error(ErrorCode::not_found,
@@ -30,14 +38,6 @@ Result<Node> require_own_run(const Planning& planning, std::string_view id, std:
   return make_error(ErrorCode::conflict, "another process was started as node " + std::string(id) +
                                              " after this one, so this process can no longer issue receipts; stop it, "
                                              "and give each process its own data directory");
-}
-
-Result<Stored<ClusterLayout>> require_layout(const Planning& planning) {
-  HANSA_TRY(auto layout, planning.view.layout());
-  if (!layout)
-    return make_error(ErrorCode::unavailable,
-                      "the catalog has no cluster layout yet because bootstrap has not finished");
-  return *std::move(layout);
 }
 
 bool contains(const std::vector<std::string>& members, std::string_view id) {
@@ -98,10 +98,11 @@ Result<Plan> plan_drain(const Planning& planning, std::string_view id) {
   HANSA_TRY(auto node, require_node(planning, id));
   if (node.record.state == NodeState::draining) return Plan{};
   HANSA_TRY(const auto layout, require_layout(planning));
+  const std::uint64_t needed = std::max(durable_copies, layout.record.replicas);
   std::size_t others = 0;
   Draft draft(planning.operation);
   for (const std::string& member : layout.record.members) {
-    if (member == id) continue;
+    if (member == id || others == needed) continue;
     HANSA_TRY(const auto record, planning.view.node(member));
     if (!record || record->record.state != NodeState::active) continue;
     // Prevents two concurrent drains from each relying on the other member.
@@ -113,6 +114,11 @@ Result<Plan> plan_drain(const Planning& planning, std::string_view id) {
                       "without node " + std::string(id) +
                           " fewer than two active members would remain; add another member first, or stop this one "
                           "and `hansa cluster forget` it to run with one replica");
+  }
+  if (others < needed) {
+    return make_error(ErrorCode::referenced, "without node " + std::string(id) + " too few active members would remain for " +
+                                                 std::to_string(needed) +
+                                                 " replicas; add another member first, or lower the number of replicas");
   }
   node.record.state = NodeState::draining;
   node.record.operation = planning.operation;
@@ -141,18 +147,20 @@ Error cannot_leave(std::string_view id, std::string reason) {
 
 using MemberWatermarks = std::vector<std::tuple<std::string, NodeRecord, ReplicationWatermark>>;
 
-// Checks that every exception of every watermark is stored on a write quorum of layout members.
+// Checks that every exception of every watermark is stored on enough layout members.
 Result<void> check_exceptions(const Planning& planning, std::string_view id, const ClusterLayout& layout,
                               const MemberWatermarks& watermarks) {
+  const Placement placement(layout);
+  const std::uint64_t needed = placement.is_partial() ? placement.replicas() : layout.write_copies;
   for (const auto& [member, ignored, watermark] : watermarks) {
     for (const oci::Digest& digest : watermark.exceptions) {
       HANSA_TRY(const Revision since, planning.view.referenced_since(digest));
       if (since == 0) continue;
       const auto replicas = std::ranges::count_if(watermarks, [&](const auto& other) {
-        return watermark_covers(std::get<0>(other), std::get<1>(other), std::get<2>(other), layout, digest, since);
+        return placement.holding(std::get<0>(other), std::get<1>(other), &std::get<2>(other), digest, since) == Holding::certain;
       });
-      if (static_cast<std::uint64_t>(replicas) < layout.write_copies) {
-        return cannot_leave(id, std::to_string(replicas) + " of " + std::to_string(layout.write_copies) +
+      if (static_cast<std::uint64_t>(replicas) < needed) {
+        return cannot_leave(id, std::to_string(replicas) + " of " + std::to_string(needed) +
                                     " required members have " + digest.text());
       }
     }
@@ -185,7 +193,9 @@ Result<Plan> plan_leave(const Planning& planning, std::string_view id, const Tas
     if ((at == watermark->record.at.end() || at->second < layout.mod) && !mutant(Mutant::drained_too_early)) {
       return cannot_leave(id, "member " + member + " has not replicated all blobs yet");
     }
-    draft.same(keys::node(member), other->mod).same(keys::watermark(member), watermark->mod);
+    if (watermarks.size() < max_compared_members) {
+      draft.same(keys::node(member), other->mod).same(keys::watermark(member), watermark->mod);
+    }
     watermarks.emplace_back(member, std::move(other->record), std::move(watermark->record));
   }
   HANSA_CHECK(check_exceptions(planning, id, layout.record, watermarks));
@@ -220,6 +230,7 @@ Result<Plan> plan_forget(const Planning& planning, std::string_view id) {
     if (!joining && !contains(layout.record.members, member.id)) continue;
     draft.same(keys::node(member.id), member.mod);
     other = true;
+    break;
   }
   if (!other) return make_error(ErrorCode::referenced, "node " + std::string(id) + " is the only member left");
   node.record.state = NodeState::gone;
@@ -297,34 +308,46 @@ Result<bool> settled(const Planning& planning, const Stored<ClusterLayout>& layo
   return true;
 }
 
-}  // namespace
-
-Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& task) {
-  HANSA_TRY(auto layout, require_layout(planning));
+// Returns the members that a layout with `replicas: all` should have next. They differ in at most one.
+Result<std::vector<std::string>> next_members(const Planning& planning, const Stored<ClusterLayout>& layout) {
   HANSA_TRY(const auto nodes, planning.view.nodes());
   HANSA_TRY(const LayoutChange due, next_change(planning, nodes, layout.record));
-  const Member* changed = due.joins != nullptr ? due.joins : due.leaves;
-  if (changed == nullptr) return Plan{};
-  ClusterLayout next = layout.record;
-  next.previous = layout.record.members;
-  if (due.joins != nullptr) {
-    next.members.push_back(changed->id);
-  } else {
-    std::erase(next.members, changed->id);
-  }
-  std::ranges::sort(next.members);
+  std::vector<std::string> members = layout.record.members;
+  if (due.joins == nullptr && due.leaves == nullptr) return members;
   // Unless the change is urgent or the layout has a single member, wait until the current layout is settled.
-  const bool single_member = layout.record.members.size() == 1;
-  if (!due.immediate && !single_member) {
+  if (!due.immediate && members.size() != 1) {
     HANSA_TRY(const bool ready, settled(planning, layout, due.leaves));
-    if (!ready) return Plan{};
+    if (!ready) return members;
   }
-  next.number += 1;
-  next.write_copies = std::min<std::uint64_t>(durable_copies, next.members.size());
-  next.operation = planning.operation;
+  if (due.joins != nullptr) {
+    members.push_back(due.joins->id);
+  } else {
+    std::erase(members, due.leaves->id);
+  }
+  return members;
+}
+
+}  // namespace
+
+Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& task,
+                                const std::set<std::string>& lost) {
+  HANSA_TRY(const auto layout, require_layout(planning));
+  const ClusterLayout& now = layout.record;
+  HANSA_TRY(auto members,
+            now.replicas == all_replicas ? next_members(planning, layout) : wanted_members(planning, now, lost));
+  HANSA_TRY(const ClusterLayout next, next_layout(planning, now, std::move(members), now.replicas));
+  std::vector<std::string> before = now.members;
+  std::ranges::sort(before);
+  std::vector<std::string> changed;
+  std::ranges::set_symmetric_difference(before, next.members, std::back_inserter(changed));
+  if (changed.empty() && next.attributes == now.attributes) return Plan{};
   Draft draft(planning.operation);
   draft.same_create(task.key, task.create);
-  draft.same(keys::node(changed->id), changed->mod);
+  changed.resize(std::min(changed.size(), max_compared_members));
+  for (const std::string& id : changed) {
+    HANSA_TRY(const Revision mod, planning.view.mod_of(keys::node(id)));
+    draft.same(keys::node(id), mod);
+  }
   draft.same(std::string(keys::layout), layout.mod).put(std::string(keys::layout), encode(next));
   return std::move(draft).plan();
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "catalog/placement/placement.h"
 #include "catalog/records/member_records.h"
 
 namespace hansa::catalog {
@@ -18,6 +19,33 @@ Result<Stored<TickRecord>> require_tick(const Planning& planning) {
   return *std::move(tick);
 }
 
+Result<Stored<ClusterLayout>> require_layout(const Planning& planning) {
+  HANSA_TRY(auto layout, planning.view.layout());
+  if (!layout)
+    return make_error(ErrorCode::unavailable,
+                      "the catalog has no cluster layout yet because bootstrap has not finished");
+  return *std::move(layout);
+}
+
+namespace {
+
+// Fails if the loss of one zone would take all `counted` replicas, and the push could have avoided that.
+Result<void> check_zones(const Planning& planning, const ClusterLayout& layout,
+                         const std::vector<std::string>& counted) {
+  const auto elsewhere = [&](const std::string& id) { return !share_zone(layout, counted.front(), id); };
+  if (layout.attributes.empty() || std::ranges::any_of(counted, elsewhere)) return {};
+  for (const std::string& id : layout.members) {
+    if (!elsewhere(id)) continue;
+    HANSA_TRY(const auto node, planning.view.node(id));
+    if (!node || node->record.state != NodeState::active) continue;
+    return make_error(ErrorCode::conflict, Subject::blob,
+                      "all current receipts are from one zone; renew the receipts and retry");
+  }
+  return {};
+}
+
+}  // namespace
+
 Result<void> compare_tick(const Planning& planning, Draft& draft) {
   HANSA_TRY(const auto tick, require_tick(planning));
   draft.same(std::string(keys::tick), tick.mod);
@@ -27,12 +55,9 @@ Result<void> compare_tick(const Planning& planning, Draft& draft) {
 Result<std::vector<std::string>> count_receipts(const Planning& planning, const std::vector<ReplicaReceipt>& receipts,
                                                 Draft& draft) {
   HANSA_TRY(const auto tick, require_tick(planning));
-  HANSA_TRY(const auto layout, planning.view.layout());
-  if (!layout)
-    return make_error(ErrorCode::unavailable,
-                      "the catalog has no cluster layout yet because bootstrap has not finished");
+  HANSA_TRY(const auto layout, require_layout(planning));
   if (!mutant(Mutant::expired_receipt_accepted)) draft.same(std::string(keys::tick), tick.mod);
-  draft.same(std::string(keys::layout), layout->mod);
+  draft.same(std::string(keys::layout), layout.mod);
   std::vector<std::string> on;
   std::vector<std::string> counted;
   for (const ReplicaReceipt& receipt : receipts) {
@@ -43,15 +68,18 @@ Result<std::vector<std::string>> count_receipts(const Planning& planning, const 
     if (std::ranges::find(counted, receipt.node) != counted.end()) continue;
     HANSA_TRY(const auto node, planning.view.node(receipt.node));
     if (!node || node->record.disk != receipt.disk) continue;
-    if (!counts_for_pushes(receipt.node, node->record, layout->record)) continue;
+    if (!counts_for_pushes(receipt.node, node->record, layout.record)) continue;
     draft.same(keys::node(receipt.node), node->mod);
     counted.push_back(receipt.node);
     on.push_back(receipt.node + "#" + receipt.disk);
   }
-  if (counted.size() >= layout->record.write_copies) return on;
-  if (mutant(Mutant::one_receipt_too_few) && !on.empty() && on.size() + 1 >= layout->record.write_copies) return on;
+  if (counted.size() >= layout.record.write_copies) {
+    HANSA_CHECK(check_zones(planning, layout.record, counted));
+    return on;
+  }
+  if (mutant(Mutant::one_receipt_too_few) && !on.empty() && on.size() + 1 >= layout.record.write_copies) return on;
   return make_error(ErrorCode::conflict, Subject::blob,
-                    std::to_string(counted.size()) + " of " + std::to_string(layout->record.write_copies) +
+                    std::to_string(counted.size()) + " of " + std::to_string(layout.record.write_copies) +
                         " required replicas have a current receipt; renew the receipts and retry");
 }
 

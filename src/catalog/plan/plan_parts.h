@@ -46,11 +46,15 @@ std::int64_t wall_ms(const Planning& planning);
 // Returns the tick record. Fails with ErrorCode::unavailable before bootstrap.
 Result<Stored<TickRecord>> require_tick(const Planning& planning);
 
+// Returns the layout. Fails with ErrorCode::unavailable before bootstrap.
+Result<Stored<ClusterLayout>> require_layout(const Planning& planning);
+
 // Makes the commit fail if a new tick begins first.
 Result<void> compare_tick(const Planning& planning, Draft& draft);
 
 // Returns the "node#disk" of each valid receipt, and adds compares on the tick, the layout and those nodes. Fails with
-// ErrorCode::conflict if there are fewer valid receipts than the write quorum (H1, H4).
+// ErrorCode::conflict if there are fewer valid receipts than the write quorum (H1, H4), or if they are all from one zone
+// although another zone has an active member.
 Result<std::vector<std::string>> count_receipts(const Planning& planning, const std::vector<ReplicaReceipt>& receipts,
                                                 Draft& draft);
 

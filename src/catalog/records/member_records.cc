@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "catalog/placement/placement.h"
 #include "catalog/records/record_json.h"
 
 namespace hansa::catalog {
@@ -92,6 +93,8 @@ std::string encode(const NodeRecord& record) {
   if (record.format != first_format) json["format"] = record.format;
   if (record.drained) json["drained"] = true;
   if (!record.settings.empty()) json["settings"] = record.settings;
+  if (!record.attributes.zone.empty()) json["zone"] = record.attributes.zone;
+  if (record.attributes.weight != default_weight) json["weight"] = record.attributes.weight;
   return text_of(json);
 }
 
@@ -114,6 +117,8 @@ Result<NodeRecord> decode_node(std::string_view value) {
     fields.take("version", record.version);
     fields.take("format", record.format);
     fields.take("settings", record.settings);
+    fields.take("zone", record.attributes.zone);
+    fields.take("weight", record.attributes.weight);
     return {};
   });
 }
@@ -133,6 +138,9 @@ std::string encode(const AliveRecord& record) {
   json["sent"] = record.sent;
   json["received"] = record.received;
   if (record.may_leave_at) json["may_leave_at"] = *record.may_leave_at;
+  if (record.full) json["full"] = true;
+  if (record.surplus != 0) json["surplus"] = record.surplus;
+  if (record.surplus_bytes != 0) json["surplus_bytes"] = record.surplus_bytes;
   return text_of(json);
 }
 
@@ -152,6 +160,9 @@ Result<AliveRecord> decode_alive(std::string_view value) {
     }
     fields.take("sent", record.sent);
     fields.take("received", record.received);
+    fields.take("full", record.full);
+    fields.take("surplus", record.surplus);
+    fields.take("surplus_bytes", record.surplus_bytes);
     if (const Json at = fields.take_json("may_leave_at"); at.is_number_unsigned()) {
       record.may_leave_at = at.get<Revision>();
     }
@@ -249,7 +260,8 @@ bool watermark_covers(std::string_view id, const NodeRecord& node, const Replica
   const auto at = watermark.at.find(layout.number);
   if (at == watermark.at.end() || at->second < since) return false;
   if (std::ranges::find(layout.members, id) == layout.members.end()) return false;
-  return !std::ranges::binary_search(watermark.exceptions, digest);
+  if (std::ranges::binary_search(watermark.exceptions, digest)) return false;
+  return layout.replicas == all_replicas || Placement(layout).assigns(id, digest);
 }
 
 }  // namespace hansa::catalog

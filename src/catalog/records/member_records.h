@@ -29,6 +29,10 @@ struct AliveRecord : RecordBase {
   // The revision of the node record for whose drain the node no longer serves clients that depend on it, or 0. A drain
   // ends only when this matches. Older versions do not publish it, and their drain does not wait.
   std::optional<Revision> may_leave_at;
+  // The remaining fields are set only under a layout with a number of replicas.
+  bool full = false;          // The disk has too little free space for new replicas.
+  std::uint64_t surplus = 0;  // Replicas outside the node's placement that wait for the confirmation of other members.
+  std::uint64_t surplus_bytes = 0;
 };
 
 // A watermark does not advance if it would need more exceptions than this.
@@ -88,7 +92,8 @@ Result<StatsRecord> decode_stats(std::string_view value);
 bool counts_for_pushes(std::string_view id, const NodeRecord& node, const ClusterLayout& layout);
 
 // Returns true if the layout and the watermark guarantee that `digest` is on the node's disk. `since` is the result of
-// Snapshot::referenced_since(). If it is 0, the digest is unreferenced and no watermark covers it.
+// Snapshot::referenced_since(). If it is 0, the digest is unreferenced and no watermark covers it. For many digests, use
+// Placement::holding() instead.
 bool watermark_covers(std::string_view id, const NodeRecord& node, const ReplicationWatermark& watermark,
                       const ClusterLayout& layout, const oci::Digest& digest, Revision since);
 

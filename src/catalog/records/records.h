@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -187,14 +188,36 @@ std::uint64_t age_of(const TickRecord& tick, Revision tick_mod, Revision mod);
 // as zero.
 std::int64_t measured_since(const TickRecord& tick, Revision tick_mod, Revision mod);
 
+inline constexpr std::uint64_t all_replicas = 0;  // The value of ClusterLayout::replicas for `replicas: all`.
+inline constexpr std::uint64_t max_replicas = 16;
+inline constexpr std::uint32_t min_weight = 1;
+inline constexpr std::uint32_t default_weight = 100;
+inline constexpr std::uint32_t max_weight = 1'000'000;
+
+// What the placement of replicas needs to know about a member (catalog/placement/placement.h).
+struct MemberAttributes {
+  std::string zone;  // Members in the same zone may be lost together. Empty means that the member shares no zone.
+  std::uint32_t weight = default_weight;  // The member's share of the replicas, relative to the other weights.
+  bool operator==(const MemberAttributes&) const = default;
+};
+using AttributesByMember = std::map<std::string, MemberAttributes, std::less<>>;  // Omits members with the defaults.
+
 // The set of members that store replicas.
 struct ClusterLayout : RecordBase {
   // Increases with every change.
   std::uint64_t number = 0;
   std::vector<std::string> members;   // Node ids.
   std::vector<std::string> previous;  // Members of the previous layout.
-  std::uint64_t replicas = 0;         // Replicas per blob; 0 means one on every member.
+  std::uint64_t replicas = all_replicas;  // Replicas per blob.
   std::uint64_t write_copies = 1;     // The write quorum W: the number of receipts that a push needs.
+  // The remaining fields keep their defaults in a registry of the first format.
+  AttributesByMember attributes = {};
+  AttributesByMember previous_attributes = {};
+  std::uint64_t previous_replicas = all_replicas;
+  // All layouts from this number on assign the same blobs to each of their members.
+  std::uint64_t assigned_since = 0;
+  // If this layout moves replicas, the revision of the view from which it was planned; otherwise 0.
+  Revision planned_at = 0;
 };
 
 struct NodeAddresses {  // Where a node can be reached. Addresses may change; they are not part of the node's identity.
@@ -227,6 +250,7 @@ struct NodeRecord : RecordBase {
   std::uint32_t format = first_format;  // The newest format of the registry that the node supports.
   // Hashes of the settings that must agree on all members ("accessControl", "retention", ...), used to detect drift.
   std::map<std::string, std::string> settings;
+  MemberAttributes attributes = {};  // As configured. They take effect when a layout copies them.
 
   // Return the role and the state as they are stored, even if this version does not know them.
   std::string role_name() const;

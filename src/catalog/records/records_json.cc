@@ -196,6 +196,22 @@ Result<TickRecord> decode_tick(std::string_view value) {
   });
 }
 
+namespace {
+
+void put_attributes(Json& json, const char* name, const AttributesByMember& attributes) {
+  for (const auto& [id, member] : attributes) json[name][id] = Json::array({member.zone, member.weight});
+}
+
+AttributesByMember attributes_of(const Json& json) {
+  AttributesByMember attributes;
+  for (const auto& [id, member] : json.items()) {
+    attributes[id] = {.zone = member.at(0).get<std::string>(), .weight = member.at(1).get<std::uint32_t>()};
+  }
+  return attributes;
+}
+
+}  // namespace
+
 std::string encode(const ClusterLayout& record) {
   Json json = begin(record);
   json["n"] = record.number;
@@ -203,6 +219,11 @@ std::string encode(const ClusterLayout& record) {
   json["previous"] = record.previous;
   json["r"] = record.replicas;
   json["w"] = record.write_copies;
+  put_attributes(json, "attributes", record.attributes);
+  put_attributes(json, "previous_attributes", record.previous_attributes);
+  if (record.previous_replicas != all_replicas) json["previous_r"] = record.previous_replicas;
+  if (record.assigned_since != 0) json["assigned_since"] = record.assigned_since;
+  if (record.planned_at != 0) json["planned_at"] = record.planned_at;
   return text_of(json);
 }
 
@@ -213,6 +234,11 @@ Result<ClusterLayout> decode_layout(std::string_view value) {
     fields.take("previous", record.previous);
     fields.take("r", record.replicas);
     fields.take("w", record.write_copies);
+    record.attributes = attributes_of(fields.take_json("attributes"));
+    record.previous_attributes = attributes_of(fields.take_json("previous_attributes"));
+    fields.take("previous_r", record.previous_replicas);
+    fields.take("assigned_since", record.assigned_since);
+    fields.take("planned_at", record.planned_at);
     return {};
   });
 }

@@ -32,6 +32,10 @@ struct MemberLoad {
   std::optional<std::uint64_t> seconds_left;
   std::uint64_t sent = 0;      // Payload bytes sent since the member started.
   std::uint64_t received = 0;  // Payload bytes received since the member started.
+  // See catalog::AliveRecord.
+  bool full = false;
+  std::uint64_t surplus = 0;
+  std::uint64_t surplus_bytes = 0;
 };
 
 struct MemberState {

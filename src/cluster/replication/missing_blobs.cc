@@ -75,6 +75,13 @@ std::uint64_t MissingBlobs::remove(const oci::Digest& digest) {
   return size;
 }
 
+void MissingBlobs::remove_if(const std::function<bool(const oci::Digest&)>& unwanted) {
+  for (auto at = entries_.begin(); at != entries_.end();) {
+    const oci::Digest digest = (at++)->first;
+    if (unwanted(digest)) remove(digest);
+  }
+}
+
 bool MissingBlobs::fail(const oci::Digest& digest, io::MonotonicTime now) {
   const auto at = entries_.find(digest);
   if (at == entries_.end() || !at->second.in_flight) return false;

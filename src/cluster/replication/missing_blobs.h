@@ -14,6 +14,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -45,6 +46,8 @@ class MissingBlobs {
   void add_lost(const Blob& blob, io::MonotonicTime now);
   // Removes a blob that has arrived or is no longer referenced. Returns its size, or 0 if that is unknown.
   std::uint64_t remove(const oci::Digest& digest);
+  // Removes the blobs for which `unwanted` returns true.
+  void remove_if(const std::function<bool(const oci::Digest&)>& unwanted);
   // Records a failed fetch and schedules a retry. Returns true if the blob is still pending.
   bool fail(const oci::Digest& digest, io::MonotonicTime now);
   // Returns a blob that is due for a fetch. The blob is not returned again until fail() is called for it.

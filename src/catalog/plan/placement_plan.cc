@@ -1,0 +1,104 @@
+#include "catalog/plan/placement_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "catalog/placement/placement.h"
+#include "catalog/plan/format_plan.h"
+#include "catalog/plan/member_plan.h"
+#include "catalog/plan/plan_parts.h"
+
+namespace hansa::catalog {
+namespace {
+
+bool has_several_zones(const ClusterLayout& layout, const std::vector<std::string>& members) {
+  return std::ranges::any_of(members, [&](const std::string& id) { return !share_zone(layout, members.front(), id); });
+}
+
+Result<void> check_enough_members(const Planning& planning, const ClusterLayout& layout, std::uint64_t replicas) {
+  HANSA_TRY(const auto nodes, planning.view.nodes());
+  const auto counts = [&](const Member& node) { return counts_for_pushes(node.id, node.record, layout); };
+  const auto active = static_cast<std::uint64_t>(std::ranges::count_if(nodes, counts));
+  if (active >= replicas) return {};
+  return make_error(ErrorCode::precondition, std::to_string(replicas) + " replicas need as many active members, but " +
+                                                 "the cluster has " + std::to_string(active) + "; add members first");
+}
+
+}  // namespace
+
+Result<Plan> plan_set_replicas(const Planning& planning, std::uint64_t replicas, TooFewMembers too_few) {
+  if (replicas != all_replicas && (replicas < durable_copies || replicas > max_replicas)) {
+    return make_error(ErrorCode::invalid, "the number of replicas must be `all` or between 2 and " +
+                                              std::to_string(max_replicas) + ", not " + std::to_string(replicas));
+  }
+  HANSA_TRY(const auto layout, require_layout(planning));
+  if (layout.record.replicas == replicas) return Plan{};
+  // An older version would take a member with a share of the blobs for one with all of them.
+  HANSA_TRY(const std::uint32_t format, format_of(planning.view));
+  if (format < scale_out_format) {
+    return make_error(ErrorCode::precondition, "a number of replicas needs format " + std::to_string(scale_out_format) +
+                                                   ", but this registry has format " + std::to_string(format) +
+                                                   "; upgrade all members and run `hansa cluster raise-format`");
+  }
+  if (too_few == TooFewMembers::refuse) HANSA_CHECK(check_enough_members(planning, layout.record, replicas));
+  HANSA_TRY(const ClusterLayout next, next_layout(planning, layout.record, layout.record.members, replicas));
+  Draft draft(planning.operation);
+  draft.same(std::string(keys::layout), layout.mod).put(std::string(keys::layout), encode(next));
+  return std::move(draft).plan();
+}
+
+Result<ClusterLayout> next_layout(const Planning& planning, const ClusterLayout& layout,
+                                  std::vector<std::string> members, std::uint64_t replicas) {
+  ClusterLayout next = layout;
+  next.operation = planning.operation;
+  next.number += 1;
+  next.previous = layout.members;
+  next.previous_attributes = layout.attributes;
+  next.previous_replicas = layout.replicas;
+  next.members = std::move(members);
+  std::ranges::sort(next.members);
+  next.replicas = replicas;
+  next.write_copies = std::min<std::uint64_t>(durable_copies, next.members.size());
+  const bool reassigns = layout.replicas != all_replicas || replicas != all_replicas;
+  if (reassigns) next.assigned_since = next.number;
+  next.planned_at = reassigns ? planning.view.revision() : 0;
+  next.attributes.clear();
+  HANSA_TRY(const std::uint32_t format, format_of(planning.view));
+  if (format < scale_out_format) return next;
+  for (const std::string& id : next.members) {
+    HANSA_TRY(const auto node, planning.view.node(id));
+    if (node && node->record.attributes != MemberAttributes{}) next.attributes[id] = node->record.attributes;
+  }
+  return next;
+}
+
+Result<std::vector<std::string>> wanted_members(const Planning& planning, const ClusterLayout& layout,
+                                                const std::set<std::string>& lost) {
+  HANSA_TRY(const auto nodes, planning.view.nodes());
+  std::vector<std::string> members;
+  std::vector<std::string> draining;
+  std::vector<std::string> dead;
+  for (const Member& node : nodes) {
+    const bool inside = std::ranges::contains(layout.members, node.id);
+    if (inside && node.record.state == NodeState::draining) draining.push_back(node.id);
+    if (node.record.state != NodeState::active || node.record.role != NodeRole::store) continue;
+    HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(node.id)));
+    if (inside || alive != 0) members.push_back(node.id);
+    if (inside && alive == 0 && lost.contains(node.id)) dead.push_back(node.id);
+  }
+  for (const std::string& id : dead) {
+    std::vector<std::string> rest = members;
+    std::erase(rest, id);
+    const bool keeps_zones = has_several_zones(layout, rest) || !has_several_zones(layout, members);
+    if (rest.size() >= layout.replicas && keeps_zones) members = std::move(rest);
+  }
+  // Only the operator's decision to forget a member may lower the write quorum.
+  for (std::string& id : draining) {
+    if (members.size() < durable_copies) members.push_back(std::move(id));
+  }
+  if (members.empty()) return layout.members;
+  std::ranges::sort(members);
+  return members;
+}
+
+}  // namespace hansa::catalog
