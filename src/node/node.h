@@ -128,6 +128,15 @@ struct ClusterOptions {
   io::Duration stop_delay{};  // The least time for which a draining node stays a member while it reports not ready.
   // Optional. Runs once the metadata store responds and before the node writes to it. An error ends the start.
   std::function<io::Task<Result<void>>()> admit = nullptr;
+  // The placement of replicas (docs/design/placement.md).
+  std::string zone = {};
+  std::uint32_t weight = catalog::default_weight;
+  std::uint64_t replicas = catalog::all_replicas;  // Used only by the node that creates the registry.
+  // The remaining fields apply only under a layout with a number of replicas.
+  std::uint64_t min_free_space = 0;  // With fewer free bytes, the disk is full. 0 derives it from the disk's size.
+  // After a member has been down for this long, the others take over its replicas. 0 means only when it is forgotten.
+  io::Duration repair_delay = std::chrono::minutes(10);
+  io::Duration drop_delay = std::chrono::seconds(10);  // The least time for which a replica is kept after a receipt.
 };
 
 // The settings of a stateless node, whose blobs are in a bucket. Its directory holds only caches, and it has a new id

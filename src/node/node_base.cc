@@ -27,6 +27,7 @@ catalog::NodeRecord NodeBase::node_record() const {
   if (options_.cluster) {
     record.addresses = {.client = options_.cluster->url, .peer = options_.cluster->peer};
     record.settings = options_.cluster->rules;
+    record.attributes = {.zone = options_.cluster->zone, .weight = options_.cluster->weight};
   }
   return record;
 }

@@ -11,6 +11,17 @@ namespace {
 
 constexpr std::size_t trash_piece = 200;  // Files unlinked per blocking call.
 
+std::size_t unlink_trash(io::Disk& disk, Logger& log, const std::string& trash, std::span<const std::string> names) {
+  std::size_t count = 0;
+  for (const std::string& name : names) {
+    const std::string path = trash + "/" + name;
+    const auto removed = disk.remove(path);
+    if (removed) ++count;
+    if (!removed) log.warn("failed to delete file from trash", {{"path", path}, {"error", removed.error().message}});
+  }
+  return count;
+}
+
 }  // namespace
 
 io::Task<Result<std::vector<StoredBlob>>> Store::list(std::optional<oci::Digest> after, std::size_t limit) {
@@ -122,7 +133,7 @@ io::Task<Result<std::size_t>> Store::empty_trash() {
   std::size_t count = 0;
   for (std::size_t at = 0; at < old.size() && !context.cancelled(); at += trash_piece) {
     auto work = [this, piece = std::span(old).subspan(at, std::min(trash_piece, old.size() - at))] {
-      return unlink_trash(piece);
+      return unlink_trash(disk_, log_, paths_.trash(), piece);
     };
     count += co_await io::blocking(io::Pool::maintenance, std::move(work));
   }
@@ -138,18 +149,6 @@ Result<std::vector<std::string>> Store::old_trash() {
     if (tick && *tick + 1 < now) old.push_back(entry.name);
   }
   return old;
-}
-
-std::size_t Store::unlink_trash(std::span<const std::string> names) {
-  std::size_t count = 0;
-  for (const std::string& name : names) {
-    const auto removed = disk_.remove(paths_.trash() + "/" + name);
-    if (removed) ++count;
-    if (!removed)
-      log_.warn("failed to delete file from trash",
-                {{"path", paths_.trash() + "/" + name}, {"error", removed.error().message}});
-  }
-  return count;
 }
 
 io::Task<Result<std::size_t>> Store::restore_trash() {

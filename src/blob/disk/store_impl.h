@@ -147,7 +147,6 @@ class Store final : public DiskBlobStore {
                                 const std::function<bool(const oci::Digest&)>& is_unreferenced);
   Result<bool> move_to_trash(const oci::Digest& digest, const std::function<bool(const oci::Digest&)>& is_unreferenced);
   Result<std::vector<std::string>> old_trash();  // Returns the names of the files that are due for deletion.
-  std::size_t unlink_trash(std::span<const std::string> names);
   Result<std::size_t> restore_trash_now();
   Result<bool> restore_one(const std::string& name, const oci::Digest& digest);
   Result<std::vector<StoredBlob>> list_now(const std::optional<oci::Digest>& after, std::size_t limit);

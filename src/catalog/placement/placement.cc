@@ -121,7 +121,7 @@ Placement::Placement(ClusterLayout layout)
       previous_(layout_.previous, layout_.previous_attributes, layout_.previous_replicas) {}
 
 bool Placement::assigns(std::string_view id, const oci::Digest& digest) const {
-  return !is_partial() || std::ranges::contains(members_of(digest), id);
+  return !is_partial() || lists_member(members_of(digest), id);
 }
 
 Holding Placement::holding(std::string_view id, const NodeRecord& node, const ReplicationWatermark* watermark,
@@ -131,7 +131,7 @@ Holding Placement::holding(std::string_view id, const NodeRecord& node, const Re
   if (std::ranges::binary_search(watermark->exceptions, digest)) return Holding::unlikely;
   const auto at = watermark->at.find(layout_.number);
   if (at != watermark->at.end() && at->second >= since) return Holding::certain;
-  const bool kept = since <= layout_.planned_at && std::ranges::contains(previous_members_of(digest), id);
+  const bool kept = since <= layout_.planned_at && lists_member(previous_members_of(digest), id);
   return kept ? Holding::likely : Holding::assigned;
 }
 

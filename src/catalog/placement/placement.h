@@ -10,6 +10,7 @@
 // Thread safety: a Placement is immutable. PlacementCache is thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -24,6 +25,10 @@
 #include "catalog/records/records.h"
 
 namespace hansa::catalog {
+
+inline bool lists_member(const std::vector<std::string>& members, std::string_view id) {
+  return std::ranges::find(members, id) != members.end();
+}
 
 // How much is known about a member's replica of a blob, in ascending order.
 enum class Holding : std::uint8_t {

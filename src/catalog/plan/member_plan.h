@@ -61,6 +61,7 @@ Result<Plan> plan_forget(const Planning& planning, std::string_view id);
 // a new layout in both cases.
 //
 // The write quorum is 2 once there are two members. It drops to 1 only if the operator forgets all members but one.
-Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& task, const std::set<std::string>& lost = {});
+Result<Plan> plan_layout_change(const Planning& planning, const TaskLeadership& task,
+                                const std::set<std::string>& lost = {});
 
 }  // namespace hansa::catalog

@@ -79,7 +79,7 @@ Result<std::vector<std::string>> wanted_members(const Planning& planning, const 
   std::vector<std::string> draining;
   std::vector<std::string> dead;
   for (const Member& node : nodes) {
-    const bool inside = std::ranges::contains(layout.members, node.id);
+    const bool inside = lists_member(layout.members, node.id);
     if (inside && node.record.state == NodeState::draining) draining.push_back(node.id);
     if (node.record.state != NodeState::active || node.record.role != NodeRole::store) continue;
     HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(node.id)));

@@ -40,12 +40,8 @@ Result<Node> require_own_run(const Planning& planning, std::string_view id, std:
                                              "and give each process its own data directory");
 }
 
-bool contains(const std::vector<std::string>& members, std::string_view id) {
-  return std::ranges::find(members, id) != members.end();
-}
-
 bool may_join(const Member& node, const ClusterLayout& layout) {
-  return !contains(layout.members, node.id) && node.record.state == NodeState::active &&
+  return !lists_member(layout.members, node.id) && node.record.state == NodeState::active &&
          node.record.role == NodeRole::store;
 }
 
@@ -116,9 +112,10 @@ Result<Plan> plan_drain(const Planning& planning, std::string_view id) {
                           "and `hansa cluster forget` it to run with one replica");
   }
   if (others < needed) {
-    return make_error(ErrorCode::referenced, "without node " + std::string(id) + " too few active members would remain for " +
-                                                 std::to_string(needed) +
-                                                 " replicas; add another member first, or lower the number of replicas");
+    return make_error(ErrorCode::referenced,
+                      "without node " + std::string(id) + " too few active members would remain for " +
+                          std::to_string(needed) +
+                          " replicas; add another member first, or lower the number of replicas");
   }
   node.record.state = NodeState::draining;
   node.record.operation = planning.operation;
@@ -157,11 +154,12 @@ Result<void> check_exceptions(const Planning& planning, std::string_view id, con
       HANSA_TRY(const Revision since, planning.view.referenced_since(digest));
       if (since == 0) continue;
       const auto replicas = std::ranges::count_if(watermarks, [&](const auto& other) {
-        return placement.holding(std::get<0>(other), std::get<1>(other), &std::get<2>(other), digest, since) == Holding::certain;
+        return placement.holding(std::get<0>(other), std::get<1>(other), &std::get<2>(other), digest, since) ==
+               Holding::certain;
       });
       if (static_cast<std::uint64_t>(replicas) < needed) {
-        return cannot_leave(id, std::to_string(replicas) + " of " + std::to_string(needed) +
-                                    " required members have " + digest.text());
+        return cannot_leave(
+            id, std::to_string(replicas) + " of " + std::to_string(needed) + " required members have " + digest.text());
       }
     }
   }
@@ -174,7 +172,7 @@ Result<Plan> plan_leave(const Planning& planning, std::string_view id, const Tas
   HANSA_TRY(auto node, require_node(planning, id));
   if (node.record.state != NodeState::draining) return cannot_leave(id, "it is not draining");
   HANSA_TRY(const auto layout, require_layout(planning));
-  if (contains(layout.record.members, id)) return cannot_leave(id, "it is still in the layout");
+  if (lists_member(layout.record.members, id)) return cannot_leave(id, "it is still in the layout");
   HANSA_TRY(const auto alive, planning.view.alive(id));
   if (alive && alive->record.may_leave_at.value_or(node.mod) != node.mod) {
     return cannot_leave(id, "it is still serving its clients");
@@ -227,7 +225,7 @@ Result<Plan> plan_forget(const Planning& planning, std::string_view id) {
     // A live node serves requests before it is added to the layout, which is then certain to follow (ADR 11).
     HANSA_TRY(const Revision alive_mod, planning.view.mod_of(keys::alive(member.id)));
     const bool joining = alive_mod != 0 && may_join(member, layout.record);
-    if (!joining && !contains(layout.record.members, member.id)) continue;
+    if (!joining && !lists_member(layout.record.members, member.id)) continue;
     draft.same(keys::node(member.id), member.mod);
     other = true;
     break;
@@ -269,7 +267,7 @@ Result<const Member*> member_needed_for_quorum(const Planning& planning, const s
 // undone, add one that the write quorum needs, remove a draining member if enough others remain, add a new member.
 Result<LayoutChange> next_change(const Planning& planning, const std::vector<Member>& nodes,
                                  const ClusterLayout& layout) {
-  const auto inside = [&](const Member& node) { return contains(layout.members, node.id); };
+  const auto inside = [&](const Member& node) { return lists_member(layout.members, node.id); };
   const auto can_join = [&](const Member& node) { return may_join(node, layout); };
   for (const Member& node : nodes) {
     if (inside(node) && node.record.state == NodeState::gone && layout.members.size() > 1)

@@ -206,10 +206,10 @@ using AttributesByMember = std::map<std::string, MemberAttributes, std::less<>>;
 struct ClusterLayout : RecordBase {
   // Increases with every change.
   std::uint64_t number = 0;
-  std::vector<std::string> members;   // Node ids.
-  std::vector<std::string> previous;  // Members of the previous layout.
+  std::vector<std::string> members;       // Node ids.
+  std::vector<std::string> previous;      // Members of the previous layout.
   std::uint64_t replicas = all_replicas;  // Replicas per blob.
-  std::uint64_t write_copies = 1;     // The write quorum W: the number of receipts that a push needs.
+  std::uint64_t write_copies = 1;         // The write quorum W: the number of receipts that a push needs.
   // The remaining fields keep their defaults in a registry of the first format.
   AttributesByMember attributes = {};
   AttributesByMember previous_attributes = {};

@@ -55,9 +55,9 @@ Result<MemberState> member_state(catalog::Snapshot& view, catalog::Member entry,
                   .seconds_left = alive->record.seconds_left,
                   .sent = alive->record.sent,
                   .received = alive->record.received,
-.full = alive->record.full,
-.surplus = alive->record.surplus,
-.surplus_bytes = alive->record.surplus_bytes};
+                  .full = alive->record.full,
+                  .surplus = alive->record.surplus,
+                  .surplus_bytes = alive->record.surplus_bytes};
   }
   HANSA_TRY(auto watermark, view.watermark(entry.id));
   if (watermark) state.watermark = std::make_shared<const catalog::ReplicationWatermark>(std::move(watermark->record));

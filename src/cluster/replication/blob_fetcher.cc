@@ -44,6 +44,7 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
   const bool background_;            // The fetch started as a backfill. A client may have joined since.
   std::optional<int> round_;         // Concurrent fetches wait for the same busy peers, so each counts its own rounds.
   std::vector<io::NodeId> sources_;  // The peers that this round has yet to try. The first is the current one.
+  std::size_t unlikely_ = 0;         // So many peers at the end of sources_ are not expected to have the blob.
   bool bulk_ = false;                // In this round, a busy peer may refuse a large blob.
   bool peer_busy_ = false;           // A peer refused in this round because it was busy.
   std::string failures_;             // The errors of the peers in this round.
@@ -64,7 +65,9 @@ void BlobFetcher::PeerOrigin::begin_round(bool urgent) {
   bulk_ = background_ && *round_ < owner_.options_.max_bulk_rounds && !urgent;
   peer_busy_ = false;
   failures_.clear();
-  for (const auto& source : owner_.selector_.fetch_sources()) sources_.push_back(source.id);
+  const auto ranked = owner_.selector_.ranked_sources(digest_);
+  for (const auto& source : ranked.members) sources_.push_back(source.id);
+  unlikely_ = ranked.members.size() - ranked.likely;
 }
 
 io::Task<Result<blob::Transfer>> BlobFetcher::PeerOrigin::open(blob::FetchStatus status) {
@@ -99,6 +102,7 @@ io::Task<Result<void>> BlobFetcher::PeerOrigin::recover(Error error, blob::Fetch
                 {{"node", sources_.front().value()}, {"digest", digest_.text()}});
     }
     sources_.erase(sources_.begin());
+    if (bulk_ && peer_busy_ && sources_.size() <= unlikely_) sources_.clear();  // The busy peer has the blob.
   }
   if (!sources_.empty()) co_return Result<void>{};
   // Keep the received bytes and continue for as long as each round adds some.

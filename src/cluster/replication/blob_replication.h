@@ -39,6 +39,7 @@ class BlobReplication {
   // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
   void run(io::TaskScope& scope) { fetcher_.run(scope); }
 
+  PeerSelector& selector() { return selector_; }
   QuorumWriter& writer() { return writer_; }
   BlobFetcher& fetcher() { return fetcher_; }
   PeerBlobServer& server() { return server_; }

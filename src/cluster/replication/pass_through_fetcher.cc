@@ -26,7 +26,7 @@ io::Task<Result<std::shared_ptr<blob::PassThroughReader>>> PassThroughFetcher::o
 
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::read_into_memory(oci::Digest digest) {
   std::string failures;
-  for (const auto& source : selector_.fetch_sources()) {
+  for (const auto& source : selector_.fetch_sources(digest)) {
     auto reader = co_await open_at(source.id, digest, nullptr);
     if (!reader) {
       if (reader.error().code == ErrorCode::cancelled) co_return std::move(reader).error();
@@ -46,7 +46,7 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::read_int
 io::Task<Result<std::shared_ptr<blob::BlobReader>>> PassThroughFetcher::stream(oci::Digest digest) {
   HANSA_CO_TRY(const auto reservation, streams_.reserve(1));
   std::string failures;
-  for (const auto& source : selector_.fetch_sources()) {
+  for (const auto& source : selector_.fetch_sources(digest)) {
     auto reader = co_await open_at(source.id, digest, reservation);
     if (reader) co_return std::shared_ptr<blob::BlobReader>(*std::move(reader));
     if (reader.error().code == ErrorCode::cancelled) co_return std::move(reader).error();

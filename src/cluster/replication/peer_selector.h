@@ -6,11 +6,16 @@
 // Thread safety: all methods are thread-safe.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include "base/mutex.h"
+#include "catalog/placement/placement.h"
 #include "cluster/replication/replication_options.h"
 
 namespace hansa::cluster {
@@ -33,22 +38,32 @@ class PeerSelector {
   PeerSelector(const ReplicationPorts& ports, const ReplicationOptions& options)
       : ports_(ports), slow_peer_penalty_(options.slow_peer_penalty) {}
 
-  // Returns the active members of the layout, best first. Only their receipts count towards a quorum. Members that were
-  // slow recently or that are backfilling rank behind the other live members.
-  std::vector<MemberState> write_targets() { return ranked_peers(Purpose::write); }
-  // Returns all other members, best first.
-  std::vector<MemberState> fetch_sources() { return ranked_peers(Purpose::fetch); }
+  // Returns the active members of the layout, best first. Only their receipts count towards a quorum. Members that are
+  // full, were slow recently, lie outside the placement of `digest` or are backfilling rank behind the other live ones.
+  std::vector<MemberState> write_targets(const std::optional<oci::Digest>& digest = std::nullopt);
+
+  struct Sources {
+    std::vector<MemberState> members;  // All other members, best first.
+    std::size_t likely = 0;            // No member after this many is expected to have the blob.
+  };
+  // Ranks the members that probably have the blob first. The others follow, because a replica may lie outside every
+  // layout that this node knows.
+  Sources ranked_sources(const oci::Digest& digest);
+  std::vector<MemberState> fetch_sources(const oci::Digest& digest) { return ranked_sources(digest).members; }
+
+  // Returns the placement of the newest layout in this node's view.
+  Result<std::shared_ptr<const catalog::Placement>> placement();
 
   // Treats the peer as slow for the next slow_peer_penalty.
   void note_slow(const io::NodeId& id);
   bool is_slow(const io::NodeId& id) const;
 
  private:
-  enum class Purpose : std::uint8_t { write, fetch };
-  std::vector<MemberState> ranked_peers(Purpose purpose);
+  std::uint64_t load_of(const MemberState& member) const;
 
   const ReplicationPorts ports_;
   const io::Duration slow_peer_penalty_;
+  catalog::PlacementCache placements_;
   mutable Mutex mutex_;
   std::map<io::NodeId, std::size_t> active_sends_ HANSA_GUARDED_BY(mutex_);
   std::map<io::NodeId, io::MonotonicTime> slow_until_ HANSA_GUARDED_BY(mutex_);

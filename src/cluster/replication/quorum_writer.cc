@@ -1,6 +1,9 @@
 #include "cluster/replication/quorum_writer.h"
 
 #include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
 
 #include "cluster/replication/blob_transfer.h"
 #include "cluster/replication/blob_wire.h"
@@ -11,18 +14,39 @@ namespace hansa::cluster {
 QuorumWriter::QuorumWriter(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector)
     : ports_(ports), options_(options), selector_(selector), sends_("sending blobs to peers", options.max_sends) {}
 
-// The local replica counts towards the quorum under the same rule as in the commit.
-Result<std::uint64_t> QuorumWriter::remote_replicas_needed() {
-  HANSA_TRY(auto view, ports_.catalog.snapshot());
-  HANSA_TRY(const auto layout, view.layout());
-  if (!layout) {
-    return make_error(ErrorCode::unavailable, "the cluster has no layout yet, because its first start is not complete");
+// Counts the replicas of one blob under the same rules as the commit.
+class QuorumWriter::Quorum {
+ public:
+  Quorum(std::shared_ptr<const catalog::Placement> placement, std::vector<std::string> counted)
+      : placement_(std::move(placement)), counted_(std::move(counted)) {}
+
+  bool is_complete() const { return counted_.size() >= required(); }
+  std::size_t size() const { return counted_.size(); }
+  std::uint64_t required() const { return placement_->layout().write_copies; }
+  void add(const MemberState& member) { counted_.push_back(member.id.value()); }
+
+  // Removes the members in the zone of the first replica, unless no target lies in another zone.
+  void keep_other_zones(std::vector<MemberState>& targets) const {
+    const auto is_near = [this](const MemberState& member) {
+      return !counted_.empty() && catalog::share_zone(placement_->layout(), counted_.front(), member.id.value());
+    };
+    if (!std::ranges::all_of(targets, is_near)) std::erase_if(targets, is_near);
   }
+
+ private:
+  std::shared_ptr<const catalog::Placement> placement_;
+  std::vector<std::string> counted_;
+};
+
+// Returns a quorum that contains the local replica if that counts.
+Result<QuorumWriter::Quorum> QuorumWriter::begin_quorum() {
+  HANSA_TRY(auto placement, selector_.placement());
+  HANSA_TRY(auto view, ports_.catalog.snapshot());
   const std::string& self = ports_.members.self().value();
   HANSA_TRY(const auto node, view.node(self));
-  const bool local_counts = node && catalog::counts_for_pushes(self, node->record, layout->record);
-  const std::uint64_t quorum = layout->record.write_copies;
-  return local_counts && quorum > 0 ? quorum - 1 : quorum;
+  std::vector<std::string> counted;
+  if (node && catalog::counts_for_pushes(self, node->record, placement->layout())) counted.push_back(self);
+  return Quorum(std::move(placement), std::move(counted));
 }
 
 // The commit makes the binding check. This one only avoids submitting a receipt that the commit would reject.
@@ -32,10 +56,16 @@ bool QuorumWriter::is_acceptable(const MemberState& member, const catalog::Repli
 }
 
 std::vector<io::NodeId> QuorumWriter::relay_candidates() {
-  const auto needed = remote_replicas_needed();
-  if (!needed || *needed == 0) return {};
+  const auto quorum = begin_quorum();
+  if (!quorum || quorum->is_complete()) return {};
+  auto targets = selector_.write_targets();
+  quorum->keep_other_zones(targets);
+  const auto has_room = [](const MemberState& member) { return member.alive && !member.load.full; };
+  const bool some_have_room = std::ranges::any_of(targets, has_room);
   std::vector<io::NodeId> ids;
-  for (auto& member : selector_.write_targets()) ids.push_back(std::move(member.id));
+  for (auto& member : targets) {
+    if (!member.load.full || !some_have_room) ids.push_back(std::move(member.id));
+  }
   return ids;
 }
 
@@ -44,24 +74,29 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
     std::optional<catalog::ReplicaReceipt> relayed) {
   std::vector<catalog::ReplicaReceipt> receipts{
       {.node = std::move(own.node), .disk = std::move(own.disk), .tick = own.tick}};
-  HANSA_CO_TRY(const auto needed, remote_replicas_needed());
-  if (needed == 0) co_return receipts;
+  HANSA_CO_TRY(Quorum quorum, begin_quorum());
+  if (quorum.is_complete()) co_return receipts;
   std::string failures;
-  auto targets = selector_.write_targets();
+  auto targets = selector_.write_targets(digest);
+  quorum.keep_other_zones(targets);
   if (relayed) {
     const auto issuer =
         std::ranges::find(targets, relayed->node, [](const MemberState& member) { return member.id.value(); });
     if (issuer != targets.end() && is_acceptable(*issuer, *relayed)) {
       receipts.push_back(*std::move(relayed));
-      if (receipts.size() > needed) co_return receipts;
+      quorum.add(*issuer);
       targets.erase(issuer);
+      quorum.keep_other_zones(targets);
     }
   }
-  for (auto& member : targets) {
+  while (!quorum.is_complete() && !targets.empty()) {
+    const MemberState member = std::move(targets.front());
+    targets.erase(targets.begin());
     auto receipt = co_await receipt_from(member, digest, size);
     if (receipt && is_acceptable(member, *receipt)) {
       receipts.push_back(*std::move(receipt));
-      if (receipts.size() > needed) co_return receipts;
+      quorum.add(member);
+      quorum.keep_other_zones(targets);
       continue;
     }
     if (!receipt && receipt.error().code == ErrorCode::cancelled) co_return receipt.error();
@@ -70,10 +105,12 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
                     {{"node", member.id.value()}, {"digest", digest.text()}, {"error", error}});
     append_failure(failures, member.id, error);
   }
+  if (quorum.is_complete()) co_return receipts;
+  const std::uint64_t stored = receipts.size() - 1;
   co_return make_error(ErrorCode::unavailable, Subject::blob,
-                       "only " + std::to_string(receipts.size() - 1) + " of " + std::to_string(needed) +
-                           " required replicas of " + digest.text() +
-                           " could be stored on other members; try again later" + failures);
+                       "only " + std::to_string(stored) + " of " +
+                           std::to_string(stored + quorum.required() - quorum.size()) + " required replicas of " +
+                           digest.text() + " could be stored on other members; try again later" + failures);
 }
 
 // Sends the data only if the peer does not have the blob yet.

@@ -1,6 +1,7 @@
 // QuorumWriter stores a pushed blob on W members of the layout, where W is the layout's write quorum, and collects
 // their receipts. A push commits only with these receipts, so the catalog never references a blob with too few replicas
-// (P1, H1, H4).
+// (P1, H1, H4). If the layout has several zones, the replicas lie in two of them. They may lie outside the blob's
+// placement, because an upload is received and relayed before its digest is known.
 //
 // Thread safety: may be used from the thread of any executor.
 #pragma once
@@ -35,7 +36,8 @@ class QuorumWriter {
   bool is_slow(const io::NodeId& id) const { return selector_.is_slow(id); }
 
  private:
-  Result<std::uint64_t> remote_replicas_needed();
+  class Quorum;
+  Result<Quorum> begin_quorum();
   bool is_acceptable(const MemberState& member, const catalog::ReplicaReceipt& receipt) const;
   io::Task<Result<catalog::ReplicaReceipt>> receipt_from(MemberState member, oci::Digest digest, std::uint64_t size);
   io::Task<Result<catalog::ReplicaReceipt>> send(io::NodeId to, oci::Digest digest, std::uint64_t size);

@@ -117,6 +117,7 @@ io::Task<void> Replicator::loop() {
 
 io::Task<Result<void>> Replicator::round() {
   if (!subscription_ || must_reload()) HANSA_CO_CHECK(follow());
+  HANSA_CO_CHECK(follow_placement());
   // Read this before process_lost(), so that all losses that the verification found are processed below.
   const bool verified = !ports_.files_verified || ports_.files_verified();
   process_lost();
@@ -153,6 +154,7 @@ void Replicator::process_lost() {
   if (lost.empty()) return;
   auto view = ports_.catalog.snapshot();
   for (const oci::Digest& digest : lost) {
+    if (!placement_->assigns(ports_.node, digest)) continue;
     // If the view cannot be read, the blob is treated as referenced since revision 0 and still becomes an exception.
     missing_.add_lost(view ? blob_of(*view, digest) : MissingBlobs::Blob{.digest = digest}, ports_.clock.monotonic());
     urgent_ = true;
@@ -164,6 +166,7 @@ void Replicator::process_lost() {
 io::Task<Result<void>> Replicator::do_mid_scan_work() {
   if (ports_.clock.monotonic() < next_mid_scan_work_) co_return Result<void>{};
   if (must_reload()) co_return not_yet("the metadata store was rolled back; rescanning all blobs");
+  HANSA_CO_CHECK(follow_placement());
   process_lost();
   Result<void> result;
   if (urgent_) result = co_await publish(false);
@@ -200,12 +203,13 @@ Result<void> Replicator::follow() {
     // store may have been rolled back (H2).
     must_reload_ = must_reload_ || changes.more || changes.revision < feed_revision_;
     if (changes.more) {
-      overflow_ = true;
+      overflow_ = layout_changed_ = true;
       feed_content_revision_ = std::max(feed_content_revision_, changes.revision);
     }
     for (const meta::Change& change : changes.changes) {
       const catalog::KeyKind kind = catalog::split_key(change.now.key).kind;
       if (changes_content(kind)) feed_content_revision_ = std::max(feed_content_revision_, changes.revision);
+      layout_changed_ = layout_changed_ || kind == catalog::KeyKind::layout;
       if (change.deleted || !references_blobs(kind)) continue;
       overflow_ = overflow_ || feed_.size() >= max_feed_queue;
       if (!overflow_) feed_.push_back({changes.revision, change.now.key, change.now.value});
@@ -215,6 +219,7 @@ Result<void> Replicator::follow() {
   {
     const MutexLock lock(mutex_);
     feed_revision_ = from;
+    layout_changed_ = true;
   }
   HANSA_TRY(subscription_, ports_.store.follow(from, listener));
   return {};
@@ -225,6 +230,7 @@ Result<void> Replicator::follow() {
 // exceptions remain until their blobs are checked.
 Result<void> Replicator::reload(catalog::Snapshot& view) {
   HANSA_TRY(auto stored, view.watermark(ports_.node));
+  HANSA_CHECK(adopt_placement(view));
   const auto known = missing_.exceptions();  // These blobs are still missing.
   {
     const MutexLock lock(mutex_);
@@ -242,8 +248,9 @@ Result<void> Replicator::reload(catalog::Snapshot& view) {
   if (!stored || stored->record.disk != ports_.disk) return {};
   published_ = std::move(stored->record);
   published_.extra.clear();  // The planner carries over the stored value.
-  for (const oci::Digest& digest : published_.exceptions)
-    missing_.add_lost(blob_of(view, digest), ports_.clock.monotonic());
+  for (const oci::Digest& digest : published_.exceptions) {
+    if (wants(digest)) missing_.add_lost(blob_of(view, digest), ports_.clock.monotonic());
+  }
   published_exception_changes_ = missing_.exception_changes();
   return {};
 }
@@ -268,8 +275,9 @@ io::Task<Result<void>> Replicator::scan() {
     unloaded_since_ = now;
   }
   scan_again_ = false;
+  const std::uint64_t assignments = assignments_;
   std::optional<std::int64_t> after = 0;
-  while (after) {
+  while (after && assignments == assignments_) {
     catalog::DigestPage page;
     {
       HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
@@ -283,6 +291,7 @@ io::Task<Result<void>> Replicator::scan() {
     HANSA_CO_CHECK(co_await io::sleep_for(io::Duration::zero()));
   }
   if (!unloaded.empty()) co_return not_yet(std::move(unloaded));
+  if (assignments != assignments_) co_return Result<void>{};  // The next round scans under the new placement.
   checked_revision_ = std::max(checked_revision_, began);
   scanned_ = !scan_again_;
   co_return Result<void>{};
@@ -371,6 +380,7 @@ catalog::Revision Replicator::covered(catalog::Revision limit) const {
 
 // Adds the blob to missing_ unless it is on this disk. The blob has been referenced since `revision` or earlier.
 io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revision revision) {
+  if (!wants(digest)) co_return Result<void>{};
   auto info = co_await ports_.blobs.stat(digest);
   if (info) co_return Result<void>{};
   // A file that cannot be examined counts as missing, so that it does not block the check of other blobs.
@@ -388,7 +398,9 @@ io::Task<Result<void>> Replicator::check_blob(oci::Digest digest, catalog::Revis
   const catalog::Revision since = blob.since == 0 ? revision : std::min(blob.since, revision);
   blob.since = since;
   const bool is_exception = std::ranges::binary_search(published_.exceptions, digest);
-  const bool claimed = !published_.at.empty() && since <= published_.at.rbegin()->second;
+  const bool claimed = !published_.at.empty() && since <= published_.at.rbegin()->second &&
+                       published_.at.rbegin()->first >= placement_->layout().assigned_since &&
+                       placement_->assigns(ports_.node, digest);
   if (!is_exception && !claimed) {
     missing_.add_pending(blob, ports_.clock.monotonic());
     co_return Result<void>{};
@@ -447,7 +459,18 @@ io::Task<Result<void>> Replicator::backfill(oci::Digest digest) {
       co_return Result<void>{};
     }
   }
-  HANSA_CO_CHECK(co_await ports_.fetch(digest));
+  const std::uint64_t assignments = assignments_;
+  const bool needed = co_await is_needed_here(digest);
+  if (needed && placement_->is_partial() && ports_.is_full && ports_.is_full()) {
+    co_return make_error(ErrorCode::out_of_space, "this disk has too little free space for new replicas");
+  }
+  if (needed) HANSA_CO_CHECK(co_await ports_.fetch(digest));
+  // A layout in between may have let this node drop the file again, or may assign it a blob that it did not need.
+  if (assignments != assignments_) co_return make_error(ErrorCode::conflict, "the placement changed during the fetch");
+  if (!needed) {
+    missing_.remove(digest);
+    co_return Result<void>{};
+  }
   backfilled_bytes_ += missing_.remove(digest);
   ++backfilled_blobs_;
   co_return Result<void>{};

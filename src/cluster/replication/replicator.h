@@ -1,7 +1,11 @@
 // Replicator backfills the blobs that this node lacks and publishes its replication watermark (key holds/<id>). The
 // watermark states that every blob that the catalog references at the watermark's revision is durable on this disk,
 // apart from a list of exceptions. This is the only repair loop, because a join, a corrupt file and a restored disk all
-// appear as "referenced but not present". It assumes a layout with `replicas: all`. See docs/design/replication.md.
+// appear as "referenced but not present". See docs/design/replication.md.
+//
+// Placement. If the layout has a number of replicas, all of this applies only to the blobs that it assigns to this
+// node, and each new layout needs a new scan. The node also fetches a blob in place of a member whose disk is full if it
+// is next in the blob's ranking. The watermark does not claim such a substitute replica (docs/design/placement.md).
 //
 // Backfill. The replicator scans the referenced blobs once and then follows the change feed. The watermark's revision
 // is the highest one without pending blobs (missing_blobs.h). It also stays below a manifest whose references are
@@ -27,6 +31,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +39,7 @@
 #include "base/mutex.h"
 #include "blob/store.h"
 #include "catalog/catalog.h"
+#include "catalog/placement/placement.h"
 #include "catalog/plan/member_plan.h"
 #include "cluster/replication/missing_blobs.h"
 #include "io/clock.h"
@@ -60,6 +66,13 @@ struct ReplicationProgress {
   // The estimated time until nothing is missing. Empty if there is no estimate.
   std::optional<std::chrono::seconds> time_left;
   catalog::Revision published = 0;  // The revision of the last published watermark.
+  // Replicas outside this node's placement: those that it still has, and those that it has dropped since it started.
+  // Replicator leaves these at 0 (cluster/placement/surplus_dropper.h).
+  std::uint64_t surplus = 0;
+  std::uint64_t surplus_bytes = 0;
+  std::uint64_t dropped_blobs = 0;
+  std::uint64_t dropped_bytes = 0;
+  bool full = false;  // See catalog::AliveRecord::full.
 };
 
 class Replicator {
@@ -81,6 +94,11 @@ class Replicator {
     std::size_t backfill_concurrency = default_backfill_concurrency;
     // Returns true once the files that existed at startup are known to match their digests. Null means that they do.
     std::function<bool()> files_verified = nullptr;
+    // The remaining ports are used only under a layout with a number of replicas. Set all of them or none.
+    std::function<bool()> is_full = nullptr;                        // Returns true if this disk takes no new replicas.
+    std::function<std::set<std::string>()> full_members = nullptr;  // Returns the members that report the same.
+    // Returns true if the member confirms that it has the blob.
+    std::function<io::Task<bool>(std::string member, oci::Digest)> member_has = nullptr;
   };
   explicit Replicator(Ports ports) : ports_(std::move(ports)) {}
 
@@ -119,6 +137,10 @@ class Replicator {
   io::Task<Result<void>> publish(bool verified);
   io::Task<Result<void>> publish_losses_only(Error error);
   io::Task<Result<void>> commit(catalog::ReplicationWatermark watermark);
+  Result<void> follow_placement();
+  Result<void> adopt_placement(catalog::Snapshot& view);
+  bool wants(const oci::Digest& digest) const;
+  io::Task<bool> is_needed_here(oci::Digest digest);
 
   Ports ports_;
 
@@ -130,6 +152,7 @@ class Replicator {
   catalog::Revision feed_content_revision_ HANSA_GUARDED_BY(mutex_) = 0;
   bool overflow_ HANSA_GUARDED_BY(mutex_) = false;    // Changes were dropped from feed_.
   bool must_reload_ HANSA_GUARDED_BY(mutex_) = true;  // The stored watermark is unknown.
+  bool layout_changed_ HANSA_GUARDED_BY(mutex_) = false;
   std::vector<oci::Digest> lost_ HANSA_GUARDED_BY(mutex_);
   std::vector<oci::Digest> absent_ HANSA_GUARDED_BY(mutex_);
   ReplicationProgress progress_ HANSA_GUARDED_BY(mutex_);
@@ -143,6 +166,12 @@ class Replicator {
   io::MonotonicTime next_mid_scan_work_;
   // Since when the scan has been waiting for manifest bodies. Reset whenever a scan runs despite them.
   std::optional<io::MonotonicTime> unloaded_since_;
+
+  // What decides which blobs this node wants. `assignments_` increases whenever that changes.
+  catalog::PlacementCache placements_;
+  std::shared_ptr<const catalog::Placement> placement_;  // Null until the first round.
+  std::set<std::string> full_members_;
+  std::uint64_t assignments_ = 0;
 
   // The state of the backfill.
   MissingBlobs missing_;

@@ -14,6 +14,7 @@ io::Task<Result<void>> Replicator::publish(bool verified) {
     HANSA_CO_TRY(auto view, ports_.catalog.snapshot());
     HANSA_CO_TRY(auto stored, view.layout());
     if (!stored) co_return Result<void>{};
+    HANSA_CO_CHECK(adopt_placement(view));
     layout = std::move(stored->record);
     layout_revision = stored->mod;
     // The feed may lag behind the layout in this snapshot. A watermark must not claim more than has been checked.
@@ -24,7 +25,7 @@ io::Task<Result<void>> Replicator::publish(bool verified) {
   catalog::ReplicationWatermark watermark = published_;
   watermark.disk = ports_.disk;
   watermark.exceptions = missing_.exceptions();
-  // In every layout each member stores all blobs, so a scan under an older layout is still valid.
+  // A scan under an older layout is still valid, because adopt_placement() discards it if the assignments differ.
   const bool complete = scanned_ && verified;
   if (complete) {
     watermark.at = {{layout.number, covered(checked_revision_)}};
