@@ -274,7 +274,7 @@ io::Task<Result<std::vector<std::string>>> Store::list_staged() {
 io::Task<Result<DurabilityReceipt>> Store::finish(std::shared_ptr<StagedBlob> staged, oci::Digest expected) {
   auto& file = static_cast<DiskStaged&>(*staged);
   oci::Digest actual;
-  if (file.algorithm() == expected.algorithm()) {
+  if (file.has_digest(expected.algorithm())) {
     actual = file.digest();
   } else {
     HANSA_CO_TRY(actual, co_await digest_of(file, expected.algorithm()));
@@ -286,10 +286,11 @@ io::Task<Result<DurabilityReceipt>> Store::finish(std::shared_ptr<StagedBlob> st
 
 io::Task<Result<DurabilityReceipt>> Store::finish_with(std::shared_ptr<StagedBlob> staged, std::string last,
                                                        oci::Digest expected) {
-  if (staged->algorithm() != expected.algorithm()) {
+  auto& file = static_cast<DiskStaged&>(*staged);
+  if (!file.has_digest(expected.algorithm())) {
     co_return co_await BlobStore::finish_with(std::move(staged), std::move(last), std::move(expected));
   }
-  auto work = [this, &file = static_cast<DiskStaged&>(*staged), &last, &expected]() -> Result<DurabilityReceipt> {
+  auto work = [this, &file, &last, &expected]() -> Result<DurabilityReceipt> {
     HANSA_CHECK(file.append_now(as_bytes(last)));
     HANSA_CHECK(check_digest(file.digest(), expected));
     return install(file, expected);

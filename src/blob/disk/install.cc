@@ -166,9 +166,7 @@ Result<DurabilityReceipt> Store::install_locked(DiskStaged& staged, const oci::D
     return std::move(synced).error().with_context("the blob's directory entry could not be made durable");
   }
   auto blob = std::make_shared<OpenBlob>(digest, std::move(file), size, sums);
-  // After direct writes, the first reader verifies the data on disk. That also loads the page cache, so that sendfile()
-  // does not block an event loop.
-  if (staged.is_cached()) blob->mark_verified(clock_.boot());
+  blob->mark_verified(clock_.boot());
   open_blobs_.insert(std::move(blob));
   {
     const MutexLock inner(mutex_);

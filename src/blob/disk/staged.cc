@@ -1,5 +1,6 @@
 #include "blob/disk/staged.h"
 
+#include <atomic>
 #include <map>
 #include <tuple>
 
@@ -8,7 +9,9 @@
 
 namespace hansa::blob::disk {
 namespace {
-constexpr std::uint64_t writeback_step = 8 * MiB;  // Keeps the final fsync short (T5).
+constexpr std::uint64_t writeback_step = 2 * MiB;  // Keeps the final fsync short (T5).
+// For less data, waking a second thread takes about as long as it saves.
+constexpr std::size_t min_parallel_append = 128 * KiB;
 
 // Only for Mutant::hash_state_kept: hash states by path, which survive a simulated restart.
 auto& kept_states() {
@@ -24,14 +27,30 @@ DiskStaged::~DiskStaged() {
 }
 
 io::Task<Result<void>> DiskStaged::append(ConstBytes data) {
+  if (data.size() >= min_parallel_append) co_return co_await hash_while_writing(data);
   auto work = [this, data] { return append_now(data); };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
 
-io::Task<Result<void>> DiskStaged::append_direct(ConstBytes data) {
-  cached_ = false;
-  auto work = [this, data] { return append_now(data, WriteMode::direct); };
-  co_return co_await io::blocking(io::Pool::disk, std::move(work));
+// Both jobs are submitted at once. A spawned task would start only after the event loop has received the next piece.
+io::Task<Result<void>> DiskStaged::hash_while_writing(ConstBytes data) {
+  io::TaskContext& context = co_await io::current_context();
+  Result<void> written;
+  std::atomic<int> running = 2;
+  auto both = io::wait_for<bool>([&](io::Completion<bool> done) -> io::Work {
+    const auto submit = [&](auto job) {
+      context.executor().run_blocking(io::Pool::disk, [job, done, &running] {
+        job();
+        if (--running == 0) done.complete(true);
+      });
+    };
+    submit([this, data] { hasher_.update(data); });
+    submit([this, data, &written] { written = write_now(data); });
+    return nullptr;
+  });
+  co_await both;
+  if (!written) hash_is_current_ = false;
+  co_return written;
 }
 
 io::Task<Result<void>> DiskStaged::check_space(std::uint64_t more) {
@@ -64,22 +83,28 @@ Result<void> DiskStaged::settle() {
   return {};
 }
 
-Result<void> DiskStaged::append_now(ConstBytes data, WriteMode mode) {
+Result<void> DiskStaged::append_now(ConstBytes data) {
+  HANSA_CHECK(write_now(data));
+  hasher_.update(data);
+  return {};
+}
+
+// Does everything that an append requires except for hashing, which may run on another thread.
+Result<void> DiskStaged::write_now(ConstBytes data) {
   HANSA_CHECK(settle());
   if (data.empty()) return {};
   HANSA_CHECK(headroom_.check());
-  if (auto written = mode == WriteMode::direct ? file_->write_direct(size_, data) : file_->write(size_, data);
-      !written) {
+  if (auto written = file_->write(size_, data); !written) {
     // Free the space now. If that fails too, settle() tries again before the next operation.
     has_tail_ = !file_->truncate(size_).has_value();
     return written.error();
   }
-  hasher_.update(data);
   summer_.update(data);
   size_ += data.size();
-  if (size_ - flushed_ >= writeback_step) {
-    file_->start_writeback(flushed_, size_ - flushed_);
-    flushed_ = size_;
+  // The range ends at a multiple of the step, so that the next write does not touch a page that is being written back.
+  if (const std::uint64_t end = size_ - size_ % writeback_step; end > flushed_) {
+    file_->start_writeback(flushed_, end - flushed_);
+    flushed_ = end;
   }
   return {};
 }

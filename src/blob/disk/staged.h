@@ -23,7 +23,7 @@ class DiskStaged final : public StagedBlob {
 
   std::uint64_t size() const override { return size_; }
   io::Task<Result<void>> append(ConstBytes data) override;
-  io::Task<Result<void>> append_direct(ConstBytes data) override;
+  io::Task<Result<void>> append_direct(ConstBytes data) override { return append(data); }
   io::Task<Result<void>> check_space(std::uint64_t more) override;
   oci::Algorithm algorithm() const override { return hasher_.algorithm(); }
 
@@ -35,14 +35,14 @@ class DiskStaged final : public StagedBlob {
   io::File& file() { return *file_; }
   bool usable() const override { return file_ != nullptr || deferred_disk_ != nullptr; }
   std::unique_ptr<io::File> take_file() { return std::move(file_); }
+  // Returns false if the file must be hashed again to get its digest with `wanted`.
+  bool has_digest(oci::Algorithm wanted) const { return hash_is_current_ && algorithm() == wanted; }
+  // REQUIRES: has_digest(algorithm()).
   oci::Digest digest() const { return hasher_.digest(); }
   ChunkSums sums() const { return summer_.sums(); }
-  // Returns false if any append bypassed the page cache, so that the first read will go to the disk.
-  bool is_cached() const { return cached_; }
 
   // The functions below block and run on a pool thread.
-  enum class WriteMode : std::uint8_t { cached, direct };
-  Result<void> append_now(ConstBytes data, WriteMode mode = WriteMode::cached);
+  Result<void> append_now(ConstBytes data);
   // Creates the file if that was deferred, and truncates what a failed append left. Fails if the blob is not usable().
   Result<void> settle();
   // Hashes the next piece of a reopened file, starting from its beginning (H12). Returns true when done.
@@ -51,6 +51,8 @@ class DiskStaged final : public StagedBlob {
   Result<bool> hash_piece(oci::Hasher& hasher, std::uint64_t& at);
 
  private:
+  io::Task<Result<void>> hash_while_writing(ConstBytes data);
+  Result<void> write_now(ConstBytes data);
   Error ended_early() const;
 
   std::string id_;
@@ -62,7 +64,8 @@ class DiskStaged final : public StagedBlob {
   std::uint64_t size_ = 0;
   std::uint64_t flushed_ = 0;  // Writeback has been started up to this offset.
   bool has_tail_ = false;      // A failed append left bytes beyond size_.
-  bool cached_ = true;
+  // False after hasher_ received bytes whose write failed.
+  bool hash_is_current_ = true;
   // Set while creation of the file is deferred.
   io::Disk* deferred_disk_ = nullptr;
 };

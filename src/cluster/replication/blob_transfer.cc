@@ -4,9 +4,26 @@
 #include <utility>
 
 #include "base/memory.h"
+#include "blob/append_pipeline.h"
 #include "io/wait.h"
 
 namespace hansa::cluster {
+namespace {
+
+constexpr std::size_t stream_buffer_size = 2 * blob::transfer_buffer_size;  // One piece arrives while one is appended.
+
+// Fails a read with ErrorCode::timeout if no byte arrives in time.
+class TimedSource final : public io::ByteSource {
+ public:
+  TimedSource(io::ByteSource& body, io::Duration timeout) : body_(body), timeout_(timeout) {}
+  io::Task<Result<std::size_t>> read(Bytes out) override { return io::with_deadline(timeout_, body_.read(out)); }
+
+ private:
+  io::ByteSource& body_;
+  const io::Duration timeout_;
+};
+
+}  // namespace
 
 io::Task<Result<io::PeerResponse>> call_peer(io::PeerNetwork& peers, io::Duration timeout, io::NodeId to,
                                              std::string verb, std::string arguments) {
@@ -39,13 +56,9 @@ io::Task<Result<std::size_t>> StoredBlobSource::read(Bytes out) {
 
 io::Task<Result<void>> append_stream(std::shared_ptr<io::ByteSource> body, std::shared_ptr<blob::StagedBlob> staged,
                                      io::Duration stall_timeout) {
-  const Memory memory = make_memory(blob::transfer_buffer_size);
-  const Bytes buffer(memory.get(), blob::transfer_buffer_size);
-  while (true) {
-    HANSA_CO_TRY(const std::size_t got, co_await io::with_deadline(stall_timeout, body->read(buffer)));
-    if (got == 0) co_return Result<void>{};
-    HANSA_CO_CHECK(co_await staged->append(buffer.first(got)));
-  }
+  const Memory memory = make_memory(stream_buffer_size);
+  TimedSource timed(*body, stall_timeout);
+  co_return co_await blob::append_pipelined(timed, *staged, Bytes(memory.get(), stream_buffer_size));
 }
 
 io::Task<void> discard_staged(const ReplicationPorts& ports, std::shared_ptr<blob::StagedBlob> staged, std::string id) {

@@ -1,36 +1,32 @@
 #include "registry/plane/staged_file.h"
 
+#include <algorithm>
+
+#include "blob/append_pipeline.h"
+
 namespace hansa::registry {
 
 io::Task<Result<void>> StagedFile::append(io::ByteSource& body, Append options) {
-  blob::StagedBlob& file = *file_;
   const auto buffer = buffers_.take();
-  // Whole buffers can be written with direct I/O (ADR 12). With a relay, peers are waiting for the bytes and will read
-  // them soon, so they go to the page cache at once.
-  const bool batch = !options.relay;
-  while (true) {
-    // The write ends at a block boundary of the file, so that the next one is aligned.
-    const Bytes space = buffer.bytes().first(buffer.bytes().size() - file.size() % direct_alignment);
-    std::size_t buffered = 0;
-    Result<std::size_t> count;
-    do {
-      count = co_await body.read(space.subspan(buffered));
-      buffered += count.value_or(0);
-    } while (batch && count.value_or(0) > 0 && buffered < space.size());
-    const Bytes bytes = space.first(buffered);
-    const bool whole_body = batch && file.size() == 0 && count && *count == 0;
-    if (whole_body && options.final_digest && buffered <= blob::chunk_size) {
-      deferred_ = as_text(bytes);
-      co_return Result<void>{};
+  // With a relay, a peer is waiting for the bytes, so they are not collected into whole pieces.
+  blob::PipelineOptions pipeline{.whole_pieces = !options.relay, .on_appended = std::move(options.relay)};
+  if (pipeline.whole_pieces && options.final_digest && file_->size() == 0) {
+    // One byte more than a chunk shows that the blob is too large to be deferred.
+    const Bytes start = buffer.bytes().first(std::min(buffer.bytes().size(), blob::chunk_size + 1));
+    while (pipeline.received < start.size()) {
+      auto count = co_await body.read(start.subspan(pipeline.received));
+      if (!count) {
+        if (pipeline.received > 0) HANSA_CO_CHECK(co_await file_->append(start.first(pipeline.received)));
+        co_return std::move(count).error();
+      }
+      if (*count == 0) {
+        deferred_ = as_text(start.first(pipeline.received));
+        co_return Result<void>{};
+      }
+      pipeline.received += *count;
     }
-    if (buffered > 0) {
-      auto write = batch && buffered == large_upload_buffer ? file.append_direct(bytes) : file.append(bytes);
-      HANSA_CO_CHECK(co_await std::move(write));
-      if (options.relay) co_await options.relay(bytes, file.size());
-    }
-    if (!count) co_return std::move(count).error();
-    if (*count == 0) co_return Result<void>{};
   }
+  co_return co_await blob::append_pipelined(body, *file_, buffer.bytes(), std::move(pipeline));
 }
 
 io::Task<Result<StoredBlob>> StagedFile::store(blob::BlobStore& blobs, oci::Digest digest) {

@@ -1,6 +1,5 @@
-// UploadBuffers is a pool of receive buffers for upload bodies, aligned for direct I/O. Large buffers make fast pushes
-// cheaper, but a stalled upload also occupies one. The pool therefore hands out small buffers while many large ones are
-// in use.
+// UploadBuffers is a pool of receive buffers for upload bodies. Large buffers make fast pushes cheaper, but a stalled
+// upload also occupies one. The pool therefore hands out small buffers while many large ones are in use.
 //
 // Thread safety: all methods may be called concurrently. The pool must outlive its buffers.
 #pragma once
@@ -16,14 +15,12 @@
 
 namespace hansa::registry {
 
-inline constexpr std::size_t large_upload_buffer = 1024 * 1024;
+inline constexpr std::size_t large_upload_buffer = 2 * 1024 * 1024;
 inline constexpr std::size_t small_upload_buffer = 64 * 1024;
-inline constexpr std::size_t max_large_buffers = 128;  // In use at the same time.
-inline constexpr std::size_t max_free_buffers = 16;    // Free large buffers that are kept for reuse.
+inline constexpr std::size_t max_large_buffers = 64;  // In use at the same time.
+inline constexpr std::size_t max_free_buffers = 8;    // Free large buffers that are kept for reuse.
 
 class UploadBuffers {
-  using Memory = AlignedMemory<direct_alignment>;
-
  public:
   // Returns its memory to the pool when it is destroyed.
   class Buffer {
@@ -46,11 +43,11 @@ class UploadBuffers {
   Buffer take() {
     const MutexLock guard(mutex_);
     if (in_use_ == max_large_buffers) {
-      return {*this, make_memory<direct_alignment>(small_upload_buffer), small_upload_buffer};
+      return {*this, make_memory(small_upload_buffer), small_upload_buffer};
     }
     Memory memory;
     if (free_.empty()) {
-      memory = make_memory<direct_alignment>(large_upload_buffer);
+      memory = make_memory(large_upload_buffer);
     } else {
       memory = std::move(free_.back());
       free_.pop_back();
