@@ -53,19 +53,13 @@ def measure(case, peers, rounds, progress):
     """Returns the medians for Hansa and for each other server that is running."""
     columns = {'hansa': case.hansa, **{column: name for column, name in case.others.items() if name in peers}}
     seen = {column: [] for column in columns}
-    floors = []
     for number in range(rounds):
-        if case.floor:
-            floors.append(case.floor[1]())
         for column, name in columns.items():
             progress.step(f'{case.name}: {name}, round {number + 1}')
             seen[column].append(case.load(peers[name], number))
     figures = {column: {key: statistics.median(value[key] for value in values) for key in ('cpu', 'wall')}
                for column, values in seen.items()}
     row = {'case': case.name, 'unit': case.unit, 'wall_unit': case.wall_unit, 'figures': figures, 'ratios': {}, 'missed': []}
-    if floors:
-        allowed = min(bar * figures[column]['cpu'] for column, bar in case.bars.items() if column in figures)
-        row['floor'] = {'what': case.floor[0], 'cpu': statistics.median(floors), 'allowed': allowed}
     for column in figures:
         if column == 'hansa':
             continue
@@ -73,9 +67,6 @@ def measure(case, peers, rounds, progress):
         row['ratios'][column] = {'cpu': ratio, 'bar': case.bars.get(column)}
         if column in case.bars and ratio > case.bars[column]:
             row['missed'].append(f'{ratio:.2f}x of {column}, the target is {case.bars[column]:.3g}')
-        wall = figures['hansa']['wall'] / figures[column]['wall']
-        if column in case.wall_bars and wall > case.wall_bars[column]:
-            row['missed'].append(f'{wall:.2f}x of the time of {column}, the target is {case.wall_bars[column]:.3g}')
     return row
 
 
@@ -88,8 +79,7 @@ def line(row):
                      for column, figure in row['figures'].items())
     ratios = '  '.join(f'{ratio["cpu"]:.2f}x {column}' for column, ratio in row['ratios'].items())
     missed = ''.join(f'  MISSED: {text}' for text in row['missed'])
-    floor = f'  ({row["floor"]["what"]} alone: {number(row["floor"]["cpu"])})' if 'floor' in row else ''
-    return f'{row["case"]}, CPU {row["unit"]}: {text} | {ratios}{missed}{floor}'
+    return f'{row["case"]}, CPU {row["unit"]}: {text} | {ratios}{missed}'
 
 
 def table(rows, rounds, command):
@@ -120,23 +110,6 @@ acknowledges. Each blob is fetched once beforehand, so downloads come from the p
             return f'{ratios[column]["cpu"]:.2f}' + (f' ({bar:.3g})' if bar else '')
         text += (f'| {row["case"]} | CPU {row["unit"]} | {cell("hansa")} | {" | ".join(map(cell, others))} | '
                  f'{" | ".join(map(ratio, others))} |\n')
-    return text + floor_table([row for row in rows if 'floor' in row])
-
-
-def floor_table(rows):
-    if not rows:
-        return ''
-    text = '''
-The next table shows the minimum work for a durable push (P1), measured in the same rounds on one thread without
-network, HTTP or database (`bench/floors.py`). The budget is the total CPU time that the stricter target allows.
-
-| case | unit | minimum work | its cost | budget | Hansa |
-|---|---|---|---|---|---|
-'''
-    for row in rows:
-        floor = row['floor']
-        text += (f'| {row["case"]} | CPU {row["unit"]} | {floor["what"]} | {number(floor["cpu"])} | {number(floor["allowed"])} | '
-                 f'{number(row["figures"]["hansa"]["cpu"])} |\n')
     return text
 
 

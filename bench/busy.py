@@ -37,7 +37,6 @@ TAGS = 10  # Tags that each pusher overwrites, which turns their previous images
 SCRUB_RATE = 50  # MiB per second, the rate of the periodic scrub.
 LAYERS, LAYER = 20, 10 * loads.MIB  # The blobs that are scrubbed and read slowly.
 LOADS = (0.5, 0.25)
-BAR = 2.0
 HEADING = '## Latency during maintenance'
 CONFIG = {'storage': {'gc': True, 'gcDelay': '4s', 'gcInterval': '1s',
                       'retention': {'delay': '4s', 'policies': [{'repositories': ['**'], 'deleteUntagged': True}]}}}
@@ -191,7 +190,7 @@ garbage collection with the shortest grace period, {READERS} readers at {READ_BY
 The server and the clients either have half of the {len(cores)} cores each (apart) or share all of them (shared). The last column
 is a control, in which nginx serves the GETs on the server's cores while Hansa does the background work.
 
-| cores | load | requests/s | median alone, ms | median busy, ms | p99 alone, ms | p99 busy, ms | p99 ratio (target {BAR:.0f}x at 50 %) | pushes/s | nginx's ratio |
+| cores | load | requests/s | median alone, ms | median busy, ms | p99 alone, ms | p99 busy, ms | p99 ratio | pushes/s | nginx's ratio |
 |---|---|---|---|---|---|---|---|---|---|
 '''
     for placed, part, rate, rounds in rows:

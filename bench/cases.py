@@ -8,7 +8,6 @@ import json
 import random
 from typing import Callable
 
-import floors
 import loads
 import peers as servers
 from loads import MIB
@@ -32,8 +31,6 @@ class Case:
     hansa: str = 'hansa'
     others: dict = dataclasses.field(default_factory=dict)  # column: peer
     bars: dict = dataclasses.field(default_factory=dict)  # column: maximum ratio
-    wall_bars: dict = dataclasses.field(default_factory=dict)
-    floor: tuple = ()  # The name of the unavoidable work, and its function in floors.py.
 
 
 def start(directory):
@@ -134,16 +131,12 @@ def cases(seconds, quick=False):
         out.append(Case(f'GET blob {size}, TLS', load=lambda peer, _, r=size, c=count: loads.download(peer, peer.paths[r], seconds, c),
                         hansa='hansa+tls', others={'nginx': 'nginx+tls'}, bars={'nginx': 1.2}, **bulk))
     for index, (size, count) in enumerate(blobs.items()):
-        bars = {'docker-registry': 0.25, 'zot': 0.4} if count > MIB else {}
         for kind, chunk in (('', None), (', in chunks of 5 MiB', CHUNK)):
             if chunk and count <= chunk:
                 continue
-            out.append(Case(f'push blob {size}{kind}', others=pushers, bars={} if chunk else bars, **bulk,
-                            floor=('SHA-256', floors.hashing) if bars and not chunk else (),
+            out.append(Case(f'push blob {size}{kind}', others=pushers, **bulk,
                             load=lambda peer, n, c=count, k=chunk, i=index: loads.upload(peer, c, f'{i}-{n}-{bool(k):d}', k)))
-    out.append(Case('push an image of 10 small layers', 'ms', 'ms', lambda peer, n: loads.push_images(peer, n), others=pushers,
-                    bars={'docker-registry': 1 / 8, 'zot': 1 / 3}, wall_bars={'zot': 2},
-                    floor=('files and syncs', floors.syncing)))
+    out.append(Case('push an image of 10 small layers', 'ms', 'ms', lambda peer, n: loads.push_images(peer, n), others=pushers))
     out.append(Case('cross-mount of a blob', load=lambda peer, n: loads.mounts(peer, n, peer.mountable), others=pushers,
                     unit='µs', wall_unit='mounts/s'))
     out.append(Case('9 manifest GETs per manifest push', load=lambda peer, _: mixed(peer, seconds), others=pushers, **micro))

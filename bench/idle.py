@@ -42,19 +42,22 @@ def possible(wanted):
     return min(wanted, int((hard - OTHER_FILES) * IDLE_SHARE))
 
 
+def store_manifest(peer, directory):
+    """Gives the server a manifest, or a file of about that size, and returns its path."""
+    if not peer.pushes:
+        (directory / 'www/manifest').write_bytes(b'x' * 1200)
+        return '/manifest'
+    config, layer = b'{"architecture":"amd64","os":"linux"}', b'a layer'
+    for blob in (config, layer):
+        peer.push('bench/app', blob)
+    peer.push_manifest('bench/app', 'v1', loads.manifest(config, [layer], annotations={'filler': 'x' * 900}))
+    return '/v2/bench/app/manifests/v1'
+
+
 def one(peer, directory, connections):
     """Returns the measurements of one server."""
     rest = peer.resident()
-    if peer.pushes:
-        config, layer = b'{}', b'a layer'
-        body = loads.manifest(config, [layer], annotations={'filler': 'x' * 900})
-        for blob in (config, layer):
-            peer.push('bench/app', blob)
-        peer.push_manifest('bench/app', 'v1', body)
-        path = '/v2/bench/app/manifests/v1'
-    else:
-        (directory / 'www/manifest').write_bytes(b'x' * 1200)
-        path = '/manifest'
+    path = store_manifest(peer, directory)
     alone = latency(peer, path)
     before = peer.resident()
     waiting = []

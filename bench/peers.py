@@ -111,11 +111,11 @@ class Peer:
             raise SystemExit(f'{self.name} answered {answer.status}: {answer.body[:500]}')
         return answer
 
-    def push(self, repository, data, session=None, chunk=None):
+    def push(self, repository, data, session=None, chunk=None, digest=None):
         """Pushes a blob and returns its digest. Uses one PUT, or PATCH requests of `chunk` bytes and an empty PUT."""
         begun = self.done(self.request('POST', f'/v2/{repository}/blobs/uploads/', session=session), 202)
         place = path_of(begun.headers['Location'])
-        digest, rest = ht.sha256(data), data
+        digest, rest = digest or ht.sha256(data), data
         if chunk:
             for start in range(0, len(data), chunk):
                 part = data[start:start + chunk]
@@ -163,12 +163,12 @@ http: {{addr: "127.0.0.1:{port}"}}
     return Peer('docker-registry', port, ['docker-registry', 'serve', directory / 'registry.yml'])
 
 
-def start_zot(directory):
+def start_zot(directory, name='zot', **storage):
     port = ht.free_port()
-    config = {'distSpecVersion': '1.1.1', 'storage': {'rootDirectory': str(directory / 'zot')},
+    config = {'distSpecVersion': '1.1.1', 'storage': {'rootDirectory': str(directory / name), **storage},
               'http': {'address': '127.0.0.1', 'port': str(port)}, 'log': {'level': 'error'}}
-    (directory / 'zot.json').write_text(json.dumps(config))
-    return Peer('zot', port, [os.environ['ZOT_BIN'], 'serve', directory / 'zot.json'])
+    (directory / f'{name}.json').write_text(json.dumps(config))
+    return Peer(name, port, [os.environ['ZOT_BIN'], 'serve', directory / f'{name}.json'])
 
 
 def starters():

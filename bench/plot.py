@@ -1,4 +1,5 @@
 """Draws the benchmark charts as SVG files."""
+import html
 import math
 import pathlib
 
@@ -76,4 +77,34 @@ def ratios(file, rows):
     legend = '  '.join(f'<tspan fill="{colour}">&#9679;</tspan> {name}' for name, colour in colours.items()
                        if any(name in row['ratios'] for row in rows))
     out.append(f'<text x="16" y="{height - 8}" fill="#222">Relative to {legend}; a line of the same colour marks the target</text>')
+    pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))
+
+
+def advantages(file, rows, tie):
+    """Draws one bar per summary.Row on a logarithmic scale: to the right if Hansa wins, and to the left if it loses."""
+    width, names, label, row_height, top = 900, 430, 100, 38, 58
+    height = top + row_height * len(rows) + 34
+    steps = [math.log2(row.advantage) for row in rows]
+    least, most = math.floor(min(-1, *steps)), math.ceil(max(1, *steps))
+
+    def x(step):
+        return names + label + (step - least) / (most - least) * (width - names - 2 * label)
+    title = 'Hansa compared with other servers'
+    out = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" font-family="sans-serif" font-size="13" role="img">',
+           f'<title>{title}</title>', f'<rect width="{width}" height="{height}" fill="#fff"/>',
+           f'<text x="16" y="28" font-size="17" fill="#222">{title}</text>',
+           f'<text x="{x(0) - 8:.1f}" y="{top - 10}" text-anchor="end" fill="#b85c10">&#8592; Hansa is worse</text>',
+           f'<text x="{x(0) + 8:.1f}" y="{top - 10}" fill="#2f6f9f">Hansa is better &#8594;</text>']
+    for index, (row, step) in enumerate(zip(rows, steps)):
+        y = top + row_height * index
+        colour = '#777' if abs(step) < math.log2(tie) else '#2f6f9f' if step > 0 else '#b85c10'
+        if index % 2 == 0:
+            out.append(f'<rect x="8" y="{y}" width="{width - 16}" height="{row_height}" fill="#f4f5f7"/>')
+        out += [f'<text x="16" y="{y + 16}" fill="#222">{html.escape(row.case)}</text>',
+                f'<text x="16" y="{y + 31}" font-size="12" fill="#666">compared with {html.escape(row.peer.replace("`", ""))}</text>',
+                f'<rect x="{min(x(0), x(step)):.1f}" y="{y + 10}" width="{abs(x(step) - x(0)):.1f}" height="18" fill="{colour}"/>',
+                f'<text x="{x(step) + (6 if step > 0 else -6):.1f}" y="{y + 24}" text-anchor="{"start" if step > 0 else "end"}" '
+                f'fill="{colour}">{row.verdict}</text>']
+    out.append(f'<line x1="{x(0):.1f}" x2="{x(0):.1f}" y1="{top - 22}" y2="{height - 34}" stroke="#444"/>')
+    out.append(f'<text x="16" y="{height - 12}" font-size="12" fill="#666">The scale is logarithmic.</text>')
     pathlib.Path(file).write_text('\n'.join([*out, '</svg>', '']))

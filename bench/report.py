@@ -23,7 +23,8 @@ def write(text, heading):
 
 
 def run(description, heading, measure):
-    """Runs a benchmark. `measure(directory)` gets a temporary directory and returns the table."""
+    """Runs a benchmark. `measure(directory)` gets a temporary directory and returns the table. Returns true if
+    the table was written to the document."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--write', action='store_true', help='update the table in docs/benchmarks.md')
     options = parser.parse_args()
@@ -37,3 +38,4 @@ def run(description, heading, measure):
     print(text)
     if options.write:
         write(text, heading)
+    return options.write

@@ -1,0 +1,55 @@
+#!/usr/bin/env python3
+"""Checks that features cost nothing until they are configured.
+
+It measures the memory of an idle node and the CPU time of a manifest GET by tag, beside nginx and, if ZOT_BIN is set,
+zot. ./dev bench measures both among many other cases.
+"""
+import statistics
+import time
+
+import idle
+import loads
+import peers as servers
+import summary
+
+HEADING = '## Idle memory and the cost of a request'
+SETTLE_SECONDS, ROUNDS, SECONDS = 3, 5, 1
+CPU_BAR = 1.5
+
+
+def table(memory, cpu, rate):
+    lines = ''.join(f'| {name} | {memory[name]:.1f} | {cpu[name]:.1f} | {cpu[name] / cpu["nginx"]:.2f}x | {rate[name]:,.0f} |\n'
+                    for name in memory)
+    return f'''{HEADING}
+
+`./dev bench footprint` starts the complete program with no optional feature configured. It reads the resident memory
+after {SETTLE_SECONDS} s, and then requests a manifest by tag on {loads.CONNECTIONS} connections. Results are medians of {ROUNDS} alternating rounds.
+
+| server | idle memory, MiB (target {idle.BARS['rest']}) | CPU µs per GET | vs. nginx (target {CPU_BAR}x) | requests/s |
+|---|---|---|---|---|
+{lines}'''
+
+
+def measure(directory):
+    peers = []
+    try:
+        for start in servers.starters():
+            if start is not servers.start_registry:
+                peers.append(start(directory))
+        time.sleep(SETTLE_SECONDS)
+        memory = {peer.name: peer.resident() / servers.MIB for peer in peers}
+        paths = {peer.name: idle.store_manifest(peer, directory) for peer in peers}
+        rounds = [{peer.name: loads.wrk(peer, paths[peer.name], SECONDS) for peer in peers} for _ in range(ROUNDS)]
+    finally:
+        for peer in peers:
+            peer.stop()
+    cpu, rate = ({name: statistics.median(one[name][key] for one in rounds) for name in memory} for key in ('cpu', 'wall'))
+    rows = [summary.Row(f'Look up a tag, {loads.CONNECTIONS} clients', 'requests/s', rate['hansa'], name, rate[name])
+            for name in ('zot', 'nginx') if name in rate]
+    if 'zot' in memory:
+        rows.append(summary.Row('Memory of an idle server', 'MiB', memory['hansa'], 'zot', memory['zot'], more_is_better=False))
+    return table(memory, cpu, rate), rows
+
+
+if __name__ == '__main__':
+    summary.run(__doc__, HEADING, 'footprint', measure)
