@@ -1,17 +1,13 @@
 // Contract tests for io/disk.h without crashes, run against the real and the simulated disk.
 #include <gtest/gtest.h>
 
-#include <linux/magic.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 
 #include <algorithm>
 #include <array>
 #include <thread>
 #include <vector>
 
-#include "base/memory.h"
 #include "sim/ports/testing/harnesses.h"
 
 namespace hansa::sim {
@@ -110,48 +106,6 @@ TYPED_TEST(DiskContract, ReadsAndWritesGoToTheirOffset) {
   EXPECT_EQ(file->read(11, out).value(), 0U);
   EXPECT_EQ(file->read(1000, out).value(), 0U);
   EXPECT_EQ(file->read(0, {}).value(), 0U);
-}
-
-// Writes aligned blocks over and beyond cached data, then writes whose address, offset or length is not aligned.
-TYPED_TEST(DiskContract, DirectWritesBehaveLikeOrdinaryWrites) {
-  constexpr std::size_t block = direct_alignment;
-  struct Write {
-    std::size_t address, offset, length;
-  };
-  auto file = this->disk().open(this->path("a"), OpenMode::create_new).value();
-  std::string expected(5000, '.');
-  ASSERT_TRUE(file->write(0, as_bytes(expected)));
-  const auto memory = make_memory<block>(2 * block);
-  char letter = 'a';
-  for (const auto [address, offset, length] :
-       {Write{0, 0, 2 * block}, Write{1, block, block}, Write{0, 7, block}, Write{0, 2 * block, 9}}) {
-    std::fill_n(memory.get() + address, length, static_cast<std::byte>(letter));
-    ASSERT_TRUE(file->write_direct(offset, {memory.get() + address, length})) << letter;
-    expected.replace(offset, length, length, letter);
-    EXPECT_TRUE(this->text_of(*file) == expected) << letter;
-    ++letter;
-  }
-}
-
-TEST(RealDisk, DirectWritesBypassThePageCache) {
-  RealHarness harness;
-  auto file = harness.disk().open(harness.directory() + "/a", OpenMode::create_new).value();
-  struct statfs system{};
-  ASSERT_EQ(::fstatfs(file->descriptor(), &system), 0);
-  if (system.f_type != EXT4_SUPER_MAGIC && system.f_type != XFS_SUPER_MAGIC) GTEST_SKIP() << "neither ext4 nor XFS";
-  const auto memory = make_memory<direct_alignment>(MiB);
-  std::fill_n(memory.get(), MiB, std::byte{1});
-  const auto is_cached = [&file](off_t offset) {
-    void* const page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file->descriptor(), offset);
-    unsigned char state = 0;
-    EXPECT_EQ(::mincore(page, 1, &state), 0);
-    ::munmap(page, 1);
-    return (state & 1) != 0;
-  };
-  ASSERT_TRUE(file->write_direct(0, {memory.get(), MiB}));
-  ASSERT_TRUE(file->write(MiB, {memory.get(), MiB}));
-  EXPECT_FALSE(is_cached(0));
-  EXPECT_TRUE(is_cached(MiB)) << "the next write is an ordinary one again";
 }
 
 TYPED_TEST(DiskContract, AGapReadsAsZeros) {

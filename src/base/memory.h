@@ -10,21 +10,15 @@ namespace hansa {
 // Cache-line alignment. malloc returns large blocks 16 bytes past such a boundary, and copies to those addresses take
 // up to six times as long on some processors (docs/design/performance.md).
 inline constexpr std::size_t copy_alignment = 64;
-// The alignment that direct I/O requires of addresses, offsets and lengths. It is the largest common disk block size.
-inline constexpr std::size_t direct_alignment = 4096;
 
-template <std::size_t alignment>
 struct FreeMemory {
-  void operator()(std::byte* memory) const { ::operator delete[](memory, std::align_val_t{alignment}); }
+  void operator()(std::byte* memory) const { ::operator delete[](memory, std::align_val_t{copy_alignment}); }
 };
 
-template <std::size_t alignment>
-using AlignedMemory = std::unique_ptr<std::byte[], FreeMemory<alignment>>;
-using Memory = AlignedMemory<copy_alignment>;
+using Memory = std::unique_ptr<std::byte[], FreeMemory>;
 
-template <std::size_t alignment = copy_alignment>
-AlignedMemory<alignment> make_memory(std::size_t bytes) {
-  return AlignedMemory<alignment>(static_cast<std::byte*>(::operator new[](bytes, std::align_val_t{alignment})));
+inline Memory make_memory(std::size_t bytes) {
+  return Memory(static_cast<std::byte*>(::operator new[](bytes, std::align_val_t{copy_alignment})));
 }
 
 }  // namespace hansa

@@ -59,9 +59,6 @@ class StagedBlob {
   virtual std::uint64_t size() const = 0;
   // Appends `data`. On failure, the size is unchanged.
   virtual io::Task<Result<void>> append(ConstBytes data) = 0;
-  // Like append(), but bypasses the page cache where possible (io::File::write_direct). Use it for bulk data that will
-  // not be read soon.
-  virtual io::Task<Result<void>> append_direct(ConstBytes data) = 0;
   // Fails with ErrorCode::out_of_space if `more` bytes would not fit now. This reserves nothing.
   virtual io::Task<Result<void>> check_space(std::uint64_t more) = 0;
   virtual oci::Algorithm algorithm() const = 0;

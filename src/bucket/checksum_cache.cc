@@ -25,7 +25,6 @@ class HashedBlob final : public blob::StagedBlob {
     co_await hasher.update(data);
     co_return Result<void>{};
   }
-  io::Task<Result<void>> append_direct(ConstBytes data) override { return append(data); }
 
   ContentHasher hasher;
 };

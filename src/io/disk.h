@@ -37,9 +37,6 @@ class File {
   virtual Result<std::size_t> read(std::uint64_t offset, Bytes out) = 0;
   // Writes all of `data`. After an error the contents of the range are undefined.
   virtual Result<void> write(std::uint64_t offset, ConstBytes data) = 0;
-  // Like write(), but bypasses the page cache if the file system handles direct I/O well and the address, offset and
-  // length are multiples of direct_alignment. The data still needs sync(). REQUIRES: no concurrent call on this file.
-  virtual Result<void> write_direct(std::uint64_t offset, ConstBytes data) { return write(offset, data); }
   virtual Result<void> sync() = 0;
   // Starts asynchronous write-back of a range to shorten a later sync(). This is only a hint.
   virtual void start_writeback(std::uint64_t offset, std::uint64_t length) = 0;

@@ -99,7 +99,6 @@ class Cache::Fill final : public StagedBlob {
       return {};
     });
   }
-  io::Task<Result<void>> append_direct(ConstBytes data) override { return append(data); }
 
   NewFile file;
   disk::ContentHasher hasher;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/memory.h"
 #include "blob/disk/sidecar.h"
 
 namespace hansa::blob {
@@ -38,7 +37,8 @@ std::optional<CacheEntry> CacheEntry::parse(std::string_view file_name) {
 
 std::uint64_t cached_file_size(std::uint64_t blob_size) {
   const std::uint64_t bytes = blob_size + disk::sidecar_size(blob_size);
-  return (bytes + direct_alignment - 1) / direct_alignment * direct_alignment;
+  constexpr std::uint64_t block = 4096;  // The usual block size of a file system.
+  return (bytes + block - 1) / block * block;
 }
 
 std::vector<CacheEntry> CacheIndex::load(std::vector<CacheEntry> entries) {

@@ -23,7 +23,6 @@ class DiskStaged final : public StagedBlob {
 
   std::uint64_t size() const override { return size_; }
   io::Task<Result<void>> append(ConstBytes data) override;
-  io::Task<Result<void>> append_direct(ConstBytes data) override { return append(data); }
   io::Task<Result<void>> check_space(std::uint64_t more) override;
   oci::Algorithm algorithm() const override { return hasher_.algorithm(); }
 

@@ -1,15 +1,11 @@
 #include "io/asio/posix_file.h"
 
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-
-#include "base/memory.h"
 
 namespace hansa::io::asio {
 namespace {
@@ -24,13 +20,6 @@ auto retry(Call call) {
     const auto result = call();
     if (result >= 0 || errno != EINTR) return result;
   }
-}
-
-// Only ext4 and XFS qualify. Other file systems wait for a server on each direct write (NFS), copy the data anyway
-// (ZFS, tmpfs), or hide the underlying file system.
-bool is_good_at_direct_io(int fd) {
-  struct statfs system{};
-  return ::fstatfs(fd, &system) == 0 && (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC);
 }
 
 }  // namespace
@@ -69,22 +58,6 @@ Result<void> PosixFile::write(std::uint64_t offset, ConstBytes data) {
     done += static_cast<std::size_t>(moved);
   }
   return {};
-}
-
-Result<void> PosixFile::write_direct(std::uint64_t offset, ConstBytes data) {
-  const int fd = fd_.get();
-  const bool aligned = (reinterpret_cast<std::uintptr_t>(data.data()) | offset | data.size()) % direct_alignment == 0;
-  const int flags = aligned && is_good_at_direct_io(fd) ? ::fcntl(fd, F_GETFL) : -1;
-  if (flags < 0 || ::fcntl(fd, F_SETFL, flags | O_DIRECT) < 0) return write(offset, data);
-  const ssize_t moved = retry([&] { return ::pwrite(fd, data.data(), data.size(), static_cast<off_t>(offset)); });
-  // EINVAL means that the disk needs a larger alignment, so fall back to write(). Any other error must be returned now.
-  // A failed direct write leaves no dirty page, so sync() would not report it.
-  Result<void> written;
-  if (moved < 0 && errno != EINVAL) written = path_error("write", path_);
-  if (::fcntl(fd, F_SETFL, flags) < 0) return path_error("fcntl", path_);
-  HANSA_CHECK(std::move(written));
-  const auto done = static_cast<std::size_t>(std::max<ssize_t>(moved, 0));
-  return write(offset + done, data.subspan(done));
 }
 
 Result<void> PosixFile::sync() {

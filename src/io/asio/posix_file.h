@@ -31,7 +31,6 @@ class PosixFile final : public File {
   PosixFile(std::string path, Descriptor fd) : path_(std::move(path)), fd_(std::move(fd)) {}
   Result<std::size_t> read(std::uint64_t offset, Bytes out) override;
   Result<void> write(std::uint64_t offset, ConstBytes data) override;
-  Result<void> write_direct(std::uint64_t offset, ConstBytes data) override;
   Result<void> sync() override;
   void start_writeback(std::uint64_t offset, std::uint64_t length) override;
   Result<void> truncate(std::uint64_t length) override;

@@ -1,12 +1,11 @@
-// Tests uploads larger than one buffer on a single node, which are batched and written with direct I/O (ADR 12).
-#include "blob/disk/blob_paths.h"
+// Tests uploads on a single node that are larger than their buffer, which is written in halves (ADR 48).
 #include "node/testing/fixture.h"
 #include "registry/plane/upload_buffers.h"
 
 namespace hansa::node::testing {
 namespace {
 
-using registry::large_upload_buffer;
+constexpr std::size_t write_size = registry::large_upload_buffer / 2;
 
 // Returns the text in unaligned pieces, as a socket does. If `breaks` is set, it fails after the last piece.
 class FragmentedSource final : public io::ByteSource {
@@ -38,12 +37,12 @@ class LargeUploads : public ::testing::Test {
 
   Fixture fixture;
   const oci::RepositoryName repository = name("team/app");
-  const std::string text = sim::SimRandom(1).hex(3 * large_upload_buffer / 2 + 39);
+  const std::string text = sim::SimRandom(1).hex(3 * write_size / 2 + 39);
   const std::string session =
       fixture.run(fixture.registry().begin_upload(fixture.alice(), repository, oci::Algorithm::sha256)).value().session;
 };
 
-TEST_F(LargeUploads, AreWrittenInWholeBuffers) {
+TEST_F(LargeUploads, AreWrittenInWholePieces) {
   const auto before = fixture.disk.calls(sim::Call::write);
   ASSERT_TRUE(append(0, text.size()));
   EXPECT_EQ(fixture.disk.calls(sim::Call::write) - before, 4U);
@@ -52,7 +51,7 @@ TEST_F(LargeUploads, AreWrittenInWholeBuffers) {
 }
 
 TEST_F(LargeUploads, KeepBufferedBytesWhenBodyIsInterrupted) {
-  const std::size_t cut = large_upload_buffer + 100'001;
+  const std::size_t cut = write_size + 100'001;
   EXPECT_TRUE(fails_with(append(0, cut, true), ErrorCode::disconnected));
   EXPECT_EQ(fixture.run(fixture.registry().upload_status(fixture.alice(), repository, session))->received, cut);
   ASSERT_TRUE(append(cut, text.size()));
@@ -60,20 +59,10 @@ TEST_F(LargeUploads, KeepBufferedBytesWhenBodyIsInterrupted) {
   EXPECT_TRUE(fixture.pull_blob("team/app", digest(text)) == text);
 }
 
-// Direct I/O bypasses the page cache, so the stored bytes are unverified. The first chunk ends in the middle of a
-// block.
-TEST_F(LargeUploads, AreVerifiedOnFirstRead) {
-  ASSERT_TRUE(append(0, 1001));
-  ASSERT_TRUE(append(1001, text.size()));
-  ASSERT_TRUE(finish());
-  fixture.disk.flip(blob::disk::BlobPaths("/data").file(digest(text)), large_upload_buffer + 5);
-  EXPECT_EQ(fixture.pull_blob("team/app", digest(text)).substr(0, 20), "corrupt");
-}
-
-TEST_F(LargeUploads, ResumeAfterLastWholeBufferWhenWriteFails) {
+TEST_F(LargeUploads, ResumeAfterLastWholePieceWhenWriteFails) {
   fixture.disk.fail({.call = sim::Call::write, .nth = 2, .code = ErrorCode::out_of_space});
   EXPECT_TRUE(fails_with(append(0, text.size()), ErrorCode::out_of_space));
-  ASSERT_TRUE(append(large_upload_buffer, text.size()));
+  ASSERT_TRUE(append(write_size, text.size()));
   ASSERT_TRUE(finish());
   EXPECT_TRUE(fixture.pull_blob("team/app", digest(text)) == text);
 }
