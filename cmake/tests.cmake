@@ -55,5 +55,7 @@ hansa_add_simulation("100 single-node seeds" "" --seeds 100 --from 1)
 hansa_add_simulation("125 cluster seeds" "" --cluster --seeds 125 --from 1)
 hansa_add_simulation("60 bucket seeds" "" --bucket --seeds 60 --from 1)
 hansa_add_simulation("20 seeds against the reference registry" "" --oracle --seeds 20 --from 1)
+hansa_add_simulation("traffic per node with 30 disk nodes" release-only --scale --nodes 30 --seconds 10)
+hansa_add_simulation("traffic per node with 30 stateless nodes" release-only --scale --bucket --nodes 30 --seconds 10)
 # A sanitizer replaces the heap that this test measures.
 hansa_add_simulation("memory use stays constant" release-only --memory --seeds 1)

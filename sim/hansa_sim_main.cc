@@ -1,7 +1,7 @@
 // hansa_sim runs a simulated workload for a range of seeds: on one node (the default), on a cluster (--cluster), on a
 // cluster whose responses are compared with a reference registry (--oracle), on a cluster that is checked for memory
 // growth (--memory), or on stateless nodes with a bucket (--bucket). --list runs the seeds listed in a file such as
-// sim/regressions.txt.
+// sim/regressions.txt. --scale measures a large cluster instead (workloads/scale_report.h).
 //
 // For each failing seed it prints the violations and the command that reproduces them. It also minimises the first
 // failure, or every failure with --minimise. tools/seeds.py and tools/mutants.py parse the summary and the "seed N:"
@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "sim/seed_run.h"
+#include "sim/workloads/scale_report.h"
 
 namespace {
 
@@ -137,11 +138,13 @@ constexpr const char* usage =
     "usage: hansa_sim [--cluster | --oracle | --memory | --bucket] [--seeds N] [--from S] [--trace] [--minimise]\n"
     "                 [--members N] [--clients N] [--operations N]\n"
     "                 [--without crashes|disks|corruption|churn|network|etcd|versions|restores|clones|bucket]...\n"
-    "       hansa_sim --list FILE [--trace] [--minimise]\n";
+    "       hansa_sim --list FILE [--trace] [--minimise]\n"
+    "       hansa_sim --scale [--bucket] [--nodes N] [--seconds N] [--trace]\n";
 
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (argc > 1 && std::string_view(argv[1]) == "--scale") return hansa::sim::run_scale_command({argv + 2, argv + argc});
   Options options;
   if (!read_options(argc, argv, options)) {
     std::fputs(usage, stderr);

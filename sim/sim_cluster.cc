@@ -24,7 +24,7 @@ SimCluster::SimCluster(World& world, SimClusterOptions options)
       etcd_(world),
       versions_(etcd_.state()),
       draw_version_(world.random("versions")) {
-  HANSA_ASSERT(options_.nodes >= 1 && options_.nodes <= 7, "a simulated cluster has one to seven members");
+  HANSA_ASSERT(options_.nodes >= 1, "a simulated cluster needs a member");
   for (std::size_t i = 1; i <= options_.nodes; ++i) {
     set_up(machines_.emplace_back(world, "node-" + std::to_string(i), options_.verbose));
   }

@@ -30,6 +30,9 @@ io::Task<void> SimMembers::start_node(Machine* machine, std::shared_ptr<Process>
                       .peers = &process->peer};
     node::Options options;
     configure(*machine, ports, options);
+    for (std::size_t i = 0; customise_ && i < size(); ++i) {
+      if (&machines_[i] == machine) customise_(i, ports, options);
+    }
     options.root = data_root;
     options.own_metadata_thread = false;
     auto started = co_await node::Node::start(ports, std::move(options));

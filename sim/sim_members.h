@@ -40,6 +40,10 @@ class SimMembers {
   SimExecutor& executor(std::size_t i) { return machines_[i].executor; }
   Logger& log(std::size_t i) { return machines_[i].log; }
 
+  // Sets a function that may change the arguments of Node::start() for member `i`, at each later start.
+  using Customise = std::function<void(std::size_t i, node::Ports& ports, node::Options& options)>;
+  void customise(Customise change) { customise_ = std::move(change); }
+
   // Starts the member's process. The member becomes ready once its node has started. REQUIRES: not running.
   void start(std::size_t i);
   void start_all();  // Skips members that are running.
@@ -141,6 +145,7 @@ class SimMembers {
   World& world_;
   SimNetwork network_;
   std::deque<Machine> machines_;
+  Customise customise_;
 
  private:
   template <class T>

@@ -13,6 +13,7 @@ import typing
 from parallel import add, workers
 
 PROGRAM = pathlib.Path(__file__).resolve().parent.parent / 'build' / 'release' / 'hansa_sim'
+LIMITS = PROGRAM.parents[2] / 'docs' / 'design' / 'limits.md'
 MAX_BATCH = 100  # Seeds per process.
 SUMMARY = re.compile(r'^(\d+) seeds from \d+: (\d+) failed; (\d+) virtual minutes, (\d+) events, (\d+) acknowledged \w+, '
                      r'(\d+) crashes\n', re.MULTILINE)
@@ -70,7 +71,22 @@ def run(command, seeds):
     return total
 
 
+def run_scale(arguments):
+    """Runs hansa_sim --scale. With --write, its tables replace those that follow the command's name in LIMITS."""
+    preload_tcmalloc()
+    others = [one for one in arguments if one not in ('--scale', '--write')]
+    done = subprocess.run([PROGRAM, '--scale', *others], stdout=subprocess.PIPE, text=True)
+    print(done.stdout, end='')
+    if '--write' in arguments and done.returncode == 0:
+        start = f'<!-- ./dev sim --scale {"--bucket " if "--bucket" in others else ""}--write -->\n'
+        before, rest = LIMITS.read_text().split(start)
+        LIMITS.write_text(before + start + done.stdout + rest[rest.index('<!-- end -->'):])
+    return done.returncode
+
+
 def main():
+    if '--scale' in sys.argv:
+        return run_scale(sys.argv[1:])
     parser = argparse.ArgumentParser(prog='./dev sim', description=__doc__, allow_abbrev=False)
     parser.add_argument('--seeds', type=int, default=100, metavar='N')
     parser.add_argument('--from', type=int, default=1, dest='first', metavar='S')

@@ -24,6 +24,25 @@ std::string manifest_prefix(std::string_view type) {
   return R"({"schemaVersion":2,"mediaType":")" + std::string(type) + R"(",)";
 }
 
+std::string draw_config(SimRandom& random) {
+  return R"({"n":")" + random.hex(4) + R"("})";
+}
+
+Image make_image(const std::string& config, const std::vector<std::string>& layers) {
+  Image image;
+  image.config = sha256(config);
+  image.blobs.emplace(image.config, config);
+  std::string descriptors;
+  for (const std::string& layer : layers) {
+    image.blobs.emplace(sha256(layer), layer);
+    descriptors += (descriptors.empty() ? "" : ",") + descriptor(layer_type, layer);
+  }
+  image.body = manifest_prefix(image.type) + R"("config":)" + descriptor(oci::media_type::image_config, config) +
+               R"(,"layers":[)" + descriptors + "]}";
+  image.digest = sha256(image.body);
+  return image;
+}
+
 }  // namespace
 
 oci::Digest sha256(const std::string& content) {
@@ -36,21 +55,15 @@ std::string descriptor(std::string_view type, const std::string& content) {
 }
 
 Image draw_image(SimRandom& random) {
-  Image image;
-  std::string layers;
-  const std::string config = R"({"n":")" + random.hex(4) + R"("})";
-  image.config = sha256(config);
-  image.blobs.emplace(image.config, config);
-  const std::size_t count = 1 + random.below(2);
-  for (std::size_t i = 0; i < count; ++i) {
-    const std::string layer = draw_layer(random);
-    image.blobs.emplace(sha256(layer), layer);
-    layers += (layers.empty() ? "" : ",") + descriptor(layer_type, layer);
-  }
-  image.body = manifest_prefix(image.type) + R"("config":)" + descriptor(oci::media_type::image_config, config) +
-               R"(,"layers":[)" + layers + "]}";
-  image.digest = sha256(image.body);
-  return image;
+  const std::string config = draw_config(random);
+  std::vector<std::string> layers(1 + random.below(2));
+  for (std::string& layer : layers) layer = draw_layer(random);
+  return make_image(config, layers);
+}
+
+Image draw_unique_image(SimRandom& random) {
+  const std::string config = draw_config(random);
+  return make_image(config, {random.hex(layer_size_step), random.hex(layer_size_step)});
 }
 
 Image draw_attachment(SimRandom& random, const Image& subject) {

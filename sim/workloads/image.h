@@ -31,6 +31,9 @@ std::string descriptor(std::string_view type, const std::string& content);
 // shared, deleted and pushed again.
 Image draw_image(SimRandom& random);
 
+// Returns an image with two small layers that no other image has.
+Image draw_unique_image(SimRandom& random);
+
 // Returns a referrer of `subject`, such as a signature. Attachments with the same subject and layer are identical.
 Image draw_attachment(SimRandom& random, const Image& subject);
 

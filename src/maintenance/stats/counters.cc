@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "cluster/membership/scaling.h"
 #include "io/wait.h"
 
 namespace hansa::maintenance {
@@ -11,6 +12,18 @@ namespace {
 
 std::int64_t milliseconds(io::WallTime time) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
+}
+
+// Every member applies every commit, so each one commits less often in a large cluster.
+io::Duration pause_between_flushes(catalog::Catalog& catalog) {
+  auto view = catalog.snapshot();
+  if (!view) return flush_interval;
+  const auto nodes = view->nodes();
+  if (!nodes) return flush_interval;
+  const auto members = std::ranges::count_if(
+      *nodes, [](const catalog::Member& node) { return node.record.state != catalog::NodeState::gone; });
+  // max_report_delay allows for no more than this.
+  return std::min(cluster::scaled_interval(flush_interval, static_cast<std::size_t>(members)), fold_interval / 2);
 }
 
 }  // namespace
@@ -134,7 +147,7 @@ void Counters::run(io::TaskScope& scope) {
 
 io::Task<void> Counters::flush_loop() {
   while (true) {
-    auto slept = co_await io::sleep_for(flush_interval);
+    auto slept = co_await io::sleep_for(pause_between_flushes(ports_.catalog));
     if (!slept) co_return;
     auto put = co_await flush();
     if (put) continue;
