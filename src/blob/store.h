@@ -163,9 +163,8 @@ class BlobMaintenance {
   virtual io::Task<Result<std::size_t>> sweep(std::vector<oci::Digest> digests,
                                               std::function<bool(const oci::Digest&)> is_unreferenced) = 0;
   // Deletes a replica that other members have confirmed, if `may_drop` returns true under the digest's lock. `may_drop`
-  // runs on a pool thread and receives the current tick, which no receipt of the file exceeds. Returns true if there is
-  // no file afterwards.
-  virtual io::Task<Result<bool>> drop(oci::Digest digest, std::function<bool(TickNumber)> may_drop) = 0;
+  // runs on a pool thread. Returns its result.
+  virtual io::Task<Result<bool>> drop(oci::Digest digest, std::function<bool()> may_drop) = 0;
   // Deletes files that were moved to the trash at least two ticks ago, and returns their number.
   virtual io::Task<Result<std::size_t>> empty_trash() = 0;
   // Durably moves files from the trash back into the store, except blobs that were stored again, and returns their

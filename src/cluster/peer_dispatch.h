@@ -12,6 +12,8 @@
 //                   The result is a receipt (H1). The handler never waits for a third node (T8).
 //   blob.receipt    {digest} -> {node, disk, tick}
 //                   Fails with not_found if the peer does not have the blob.
+//   blob.confirm    {layout, digests} -> [{digest, disk, tick}]
+//                   See placement/replica_confirmer.h. Fails with conflict if the peer's layout is another one.
 //   relay.append    {id, algorithm, term, keep, offset} + body -> {size}
 //                   Carries bytes of an unfinished upload. Fails with conflict if another member has taken it over.
 //   relay.finish    {id, digest, size} -> {node, disk, tick}

@@ -18,8 +18,9 @@ Result<std::unique_ptr<ClusterRuntime>> ClusterRuntime::open(Parts parts) {
   HANSA_TRY(runtime->members_, cluster::Members::open(parts.store, parts.catalog, io::NodeId(parts.identity.node)));
   cluster::MemberDriver::Load load = [raw = runtime.get()] { return raw->load(); };
   cluster::MemberDriver::Lead lead = [raw = runtime.get()] { return raw->layout_task_.hold(); };
-  runtime->driver_ = std::make_unique<cluster::MemberDriver>(parts.store, parts.catalog, parts.ports.log,
-                                                             parts.identity.node, std::move(load), std::move(lead));
+  runtime->driver_ =
+      std::make_unique<cluster::MemberDriver>(parts.store, parts.catalog, parts.ports.log, parts.identity.node,
+                                              std::move(load), std::move(lead), parts.options.cluster->repair_delay);
   return runtime;
 }
 
@@ -28,20 +29,19 @@ io::Task<Result<void>> ClusterRuntime::register_node(catalog::NodeRecord record)
   co_return co_await driver_->start(std::move(record));
 }
 
-void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, io::TaskScope& scope) {
+void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance& files, io::TaskScope& scope) {
   cluster::ReplicationOptions options;
   options.backfill_rate = parts_.options.cluster->backfill_rate;
   // Matches the replicator's concurrency, so that neither a backfill nor a client that joins it has to queue.
   options.max_backfills = parts_.options.cluster->backfill_concurrency;
-  replication_ =
-      std::make_unique<cluster::BlobReplication>(cluster::BlobReplication::Ports{.peers = *parts_.ports.peers,
-                                                                                 .members = *members_,
-                                                                                 .blobs = blobs,
-                                                                                 .catalog = parts_.catalog,
-                                                                                 .clock = parts_.ports.clock,
-                                                                                 .random = parts_.ports.random,
-                                                                                 .log = parts_.ports.log},
-                                                 options);
+  const cluster::ReplicationPorts shared{.peers = *parts_.ports.peers,
+                                         .members = *members_,
+                                         .blobs = blobs,
+                                         .catalog = parts_.catalog,
+                                         .clock = parts_.ports.clock,
+                                         .random = parts_.ports.random,
+                                         .log = parts_.ports.log};
+  replication_ = std::make_unique<cluster::BlobReplication>(shared, options);
   replication_->run(scope);
   heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock);
   watch_ = std::make_unique<cluster::MemberWatch>(*members_, *heartbeats_, parts_.ports.log);
@@ -75,11 +75,28 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, io::TaskScope& scope) 
                                    .next_watermark_number = parts_.next_watermark_number,
                                    .backfill_concurrency = parts_.options.cluster->backfill_concurrency,
                                    .files_verified = parts_.files_verified};
+  placement_ = std::make_unique<cluster::PlacementService>(
+      cluster::PlacementService::Ports{.replication = shared,
+                                       .files = files,
+                                       .selector = replication_->selector(),
+                                       .disk = parts_.ports.disk,
+                                       .may_delete = parts_.may_delete},
+      cluster::PlacementService::Options{.root = parts_.options.root,
+                                         .min_free_space = parts_.options.cluster->min_free_space,
+                                         .drop_delay = parts_.options.cluster->drop_delay});
+  placement_->attach(ports);
   replicator_ = std::make_unique<cluster::Replicator>(std::move(ports));
   if (parts_.ports.traffic == nullptr) return;
   traffic_ = std::make_unique<TrafficWatch>(parts_.ports.clock, *parts_.ports.traffic,
                                             TrafficWatch::Self{.id = parts_.identity.node, .boot = boot_},
                                             [this] { return others(); });
+}
+
+cluster::ReplicationProgress ClusterRuntime::repair() const {
+  if (!replicator_) return {};
+  cluster::ReplicationProgress progress = replicator_->progress();
+  placement_->add_progress(progress);
+  return progress;
 }
 
 void ClusterRuntime::attach_maintenance(maintenance::Ports& ports) {
@@ -111,6 +128,7 @@ void ClusterRuntime::serve(registry::RegistryService& registry, cluster::PeerDis
   }
   auto dispatch = std::make_shared<cluster::PeerDispatch>(std::move(verbs));
   replication_->serve(*dispatch);
+  placement_->serve(*dispatch);
   relays_->serve(*dispatch);
   heartbeats_->serve(*dispatch, boot_);
   exchange_->serve(*dispatch);
@@ -129,6 +147,7 @@ std::optional<std::string> ClusterRuntime::address_of(const io::NodeId& id) cons
 void ClusterRuntime::run(io::TaskScope& scope) {
   driver_->run(scope);
   replicator_->run(scope);
+  placement_->run(scope);
   heartbeats_->run(scope);
   watch_->run(scope);
   blob_counter_->run(scope);
@@ -163,6 +182,9 @@ catalog::AliveRecord ClusterRuntime::load() {
   const auto repair = this->repair();
   record.missing = repair.pending + repair.exceptions;
   record.missing_bytes = repair.bytes;
+  record.full = repair.full;
+  record.surplus = repair.surplus;
+  record.surplus_bytes = repair.surplus_bytes;
   record.filled_bytes = repair.backfilled_bytes;
   record.seconds_left = repair.time_left ? std::optional<std::uint64_t>(repair.time_left->count()) : std::nullopt;
   if (parts_.ports.traffic != nullptr) {

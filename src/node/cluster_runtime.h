@@ -17,6 +17,7 @@
 #include "cluster/membership/member_watch.h"
 #include "cluster/membership/members.h"
 #include "cluster/peer_dispatch.h"
+#include "cluster/placement/placement_service.h"
 #include "cluster/replication/blob_replication.h"
 #include "cluster/replication/replicator.h"
 #include "cluster/status/blob_counter.h"
@@ -44,6 +45,7 @@ class ClusterRuntime {
     const Identity& identity;
     std::function<io::Task<Result<std::uint64_t>>()> next_watermark_number;  // See Replicator::Ports.
     std::function<bool()> files_verified;                                    // See Replicator::Ports.
+    std::function<bool()> may_delete;                                        // See SurplusDropper::Ports.
     std::atomic<std::size_t>& members_known;  // Updated by the runtime. Must outlive the metadata store.
   };
   static Result<std::unique_ptr<ClusterRuntime>> open(Parts parts);
@@ -51,16 +53,18 @@ class ClusterRuntime {
   // Registers this start as node/<id> (see MemberDriver::start).
   io::Task<Result<void>> register_node(catalog::NodeRecord record);
   // Creates the replication components. Blob fetches run in `scope`.
-  void attach_blobs(blob::BlobStore& blobs, io::TaskScope& scope);
+  void attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance& files, io::TaskScope& scope);
   // Reports that the local replica of a blob is corrupt. Callable from any thread.
   void note_lost(const oci::Digest& digest) {
     if (replicator_) replicator_->note_lost(digest);
   }
+  // Reports that the blob store has given a receipt. Callable from any thread.
+  void note_receipt(const oci::Digest& digest) {
+    if (placement_) placement_->note_receipt(digest);
+  }
   // Lets garbage collection and scrubs use the replicas on other members.
   void attach_maintenance(maintenance::Ports& ports);
-  cluster::ReplicationProgress repair() const {
-    return replicator_ ? replicator_->progress() : cluster::ReplicationProgress();
-  }
+  cluster::ReplicationProgress repair() const;
   registry::ClusterDependencies registry_parts();
   std::unique_ptr<registry::BlobPlane> make_plane(catalog::Catalog& catalog, blob::BlobStore& blobs);
   void serve(registry::RegistryService& registry, cluster::PeerDispatch verbs);  // Adds its own to `verbs`.
@@ -116,6 +120,7 @@ class ClusterRuntime {
   std::unique_ptr<cluster::Relays> relays_;
   std::unique_ptr<cluster::ClientUrlMonitor> client_urls_;
   std::unique_ptr<cluster::RedirectSelector> redirect_selector_;
+  std::unique_ptr<cluster::PlacementService> placement_;
   std::unique_ptr<cluster::Replicator> replicator_;
   std::unique_ptr<ViewExchange> exchange_;
   std::unique_ptr<DrainDriver> drain_;

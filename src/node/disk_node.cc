@@ -144,8 +144,10 @@ io::Task<Result<void>> DiskNode::register_node() {
 
 io::Task<Result<void>> DiskNode::submit_start() {
   const io::Duration length = maintenance::tick_length(maintenance_options());
-  catalog::Planner bootstrap = [id = identity_.node, record = self(), length](const catalog::Planning& planning) {
-    return plan_bootstrap(planning, id, record, length);
+  const std::uint64_t replicas = options_.cluster ? options_.cluster->replicas : catalog::all_replicas;
+  catalog::Planner bootstrap = [id = identity_.node, record = self(), length,
+                                replicas](const catalog::Planning& planning) {
+    return plan_bootstrap(planning, id, record, length, replicas);
   };
   auto bootstrapped = co_await catalog_->submit(std::move(bootstrap));
   if (!bootstrapped && bootstrapped.error().code != ErrorCode::exists) co_return bootstrapped.error();
@@ -158,6 +160,7 @@ io::Task<Result<void>> DiskNode::submit_start() {
                                                  .identity = identity_,
                                                  .next_watermark_number = [this] { return next_watermark_number(); },
                                                  .files_verified = [this] { return !check_files_; },
+                                                 .may_delete = [this] { return may_delete_blobs(); },
                                                  .members_known = members_known_}));
     co_return co_await cluster_->register_node(self());
   }
@@ -185,11 +188,12 @@ Result<void> DiskNode::open_blobs() {
     ++corrupt_;
     if (cluster_) cluster_->note_lost(digest);
   };
+  if (cluster_) options.on_receipt = [this](const oci::Digest& digest) { cluster_->note_receipt(digest); };
   HANSA_TRY(blobs_,
             blob::disk::DiskBlobStore::open(ports_.disk, ports_.clock, ports_.random, ports_.log, std::move(options)));
   std::optional<registry::ClusterDependencies> cluster;
   if (cluster_) {
-    cluster_->attach_blobs(*blobs_, scope_);
+    cluster_->attach_blobs(*blobs_, *blobs_, scope_);
     cluster.emplace(cluster_->registry_parts());
     plane_ = cluster_->make_plane(*catalog_, *blobs_);
   } else {
@@ -199,17 +203,19 @@ Result<void> DiskNode::open_blobs() {
   return {};
 }
 
+bool DiskNode::may_delete_blobs() {
+  return directory_.in_place() && (etcd_store_ == nullptr || etcd_store_->health().alarm.empty());
+}
+
 void DiskNode::start_maintenance() {
-  maintenance::Ports ports{
-      .store = store(),
-      .catalog = *catalog_,
-      .storage = maintenance::DiskPorts{*blobs_, *blobs_},
-      .recent_pulls = recent_pulls_,
-      .clock = ports_.clock,
-      .log = ports_.log,
-      .expire_uploads = [registry = registry_.get()] { return registry->expire_uploads(); },
-      .may_sweep =
-          [this] { return directory_.in_place() && (etcd_store_ == nullptr || etcd_store_->health().alarm.empty()); }};
+  maintenance::Ports ports{.store = store(),
+                           .catalog = *catalog_,
+                           .storage = maintenance::DiskPorts{*blobs_, *blobs_},
+                           .recent_pulls = recent_pulls_,
+                           .clock = ports_.clock,
+                           .log = ports_.log,
+                           .expire_uploads = [registry = registry_.get()] { return registry->expire_uploads(); },
+                           .may_sweep = [this] { return may_delete_blobs(); }};
   if (cluster_) cluster_->attach_maintenance(ports);
   maintenance::Options options = maintenance_options();
   // In a cluster, other members advance the GC clock while this one is down.

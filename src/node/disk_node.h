@@ -57,6 +57,7 @@ class DiskNode final : public NodeBase {
   io::Task<Result<void>> register_node();
   io::Task<Result<void>> submit_start();
   Result<void> open_blobs();
+  bool may_delete_blobs();  // Blocks for a system call.
   void start_maintenance();
   catalog::NodeRecord self() const;
 

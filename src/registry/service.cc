@@ -153,7 +153,7 @@ class RegistryFacade final : public RegistryService {
   }
   io::Task<Result<void>> push_blob(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                    io::ByteSource& body) override {
-    return uploads_.push(std::move(who), std::move(repository), std::move(digest), body);
+    return router_.push(std::move(who), std::move(repository), std::move(digest), body);
   }
   io::Task<Result<UploadStatus>> upload_status(auth::Access who, oci::RepositoryName repository,
                                                std::string session) override {

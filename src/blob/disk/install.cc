@@ -194,8 +194,8 @@ void Store::abandon_installed_locked(const oci::Digest& digest, bool existed_bef
 }
 
 DurabilityReceipt Store::receipt_locked(const oci::Digest& digest) {
-  if (options_.on_receipt) options_.on_receipt(digest);
   const TickNumber tick = options_.current_tick();
+  if (options_.on_receipt) options_.on_receipt(digest);
   const MutexLock guard(mutex_);
   if (tick > pruned_at_) {
     // Only receipts from the last two ticks delay a sweep.

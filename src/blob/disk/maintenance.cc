@@ -110,11 +110,11 @@ io::Task<Result<std::size_t>> Store::sweep(std::vector<oci::Digest> digests,
 }
 
 // The directory is not synced, because a file that reappears after a crash is simply dropped again.
-io::Task<Result<bool>> Store::drop(oci::Digest digest, std::function<bool(TickNumber)> may_drop) {
+io::Task<Result<bool>> Store::drop(oci::Digest digest, std::function<bool()> may_drop) {
   auto work = [this, &digest, &may_drop]() -> Result<bool> {
     const MutexLock guard(lock_of(digest));
     open_blobs_.drop(digest);  // As in move_to_trash(), any stat() served from the cache must precede the check.
-    if (!may_drop(options_.current_tick())) return false;
+    if (!may_drop()) return false;
     for (const std::string& path : {paths_.sidecar(digest), paths_.file(digest)}) {
       const auto removed = disk_.remove(path);
       if (!removed && removed.error().code != ErrorCode::not_found) return removed.error();

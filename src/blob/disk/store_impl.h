@@ -63,7 +63,7 @@ class Store final : public DiskBlobStore {
   io::Task<std::vector<oci::Digest>> absent(std::vector<oci::Digest> digests) override;
   io::Task<Result<std::size_t>> sweep(std::vector<oci::Digest> digests,
                                       std::function<bool(const oci::Digest&)> is_unreferenced) override;
-  io::Task<Result<bool>> drop(oci::Digest digest, std::function<bool(TickNumber)> may_drop) override;
+  io::Task<Result<bool>> drop(oci::Digest digest, std::function<bool()> may_drop) override;
   io::Task<Result<std::size_t>> empty_trash() override;
   io::Task<Result<std::size_t>> restore_trash() override;
   io::Task<Result<void>> scrub(oci::Digest digest) override;

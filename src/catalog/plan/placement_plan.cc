@@ -26,20 +26,24 @@ Result<void> check_enough_members(const Planning& planning, const ClusterLayout&
 
 }  // namespace
 
-Result<Plan> plan_set_replicas(const Planning& planning, std::uint64_t replicas, TooFewMembers too_few) {
-  if (replicas != all_replicas && (replicas < durable_copies || replicas > max_replicas)) {
+Result<void> check_replicas(std::uint64_t replicas, std::uint32_t format) {
+  if (replicas == all_replicas) return {};
+  if (replicas < durable_copies || replicas > max_replicas) {
     return make_error(ErrorCode::invalid, "the number of replicas must be `all` or between 2 and " +
                                               std::to_string(max_replicas) + ", not " + std::to_string(replicas));
   }
+  // An older version would take a member with a share of the blobs for one with all of them.
+  if (format >= scale_out_format) return {};
+  return make_error(ErrorCode::precondition, "a number of replicas needs format " + std::to_string(scale_out_format) +
+                                                 ", but this registry has format " + std::to_string(format) +
+                                                 "; upgrade all members and run `hansa cluster raise-format`");
+}
+
+Result<Plan> plan_set_replicas(const Planning& planning, std::uint64_t replicas, TooFewMembers too_few) {
+  HANSA_TRY(const std::uint32_t format, format_of(planning.view));
+  HANSA_CHECK(check_replicas(replicas, format));
   HANSA_TRY(const auto layout, require_layout(planning));
   if (layout.record.replicas == replicas) return Plan{};
-  // An older version would take a member with a share of the blobs for one with all of them.
-  HANSA_TRY(const std::uint32_t format, format_of(planning.view));
-  if (format < scale_out_format) {
-    return make_error(ErrorCode::precondition, "a number of replicas needs format " + std::to_string(scale_out_format) +
-                                                   ", but this registry has format " + std::to_string(format) +
-                                                   "; upgrade all members and run `hansa cluster raise-format`");
-  }
   if (too_few == TooFewMembers::refuse) HANSA_CHECK(check_enough_members(planning, layout.record, replicas));
   HANSA_TRY(const ClusterLayout next, next_layout(planning, layout.record, layout.record.members, replicas));
   Draft draft(planning.operation);

@@ -16,9 +16,12 @@ enum class TooFewMembers : std::uint8_t {
   accept,  // Every member stores every blob until enough have joined, and placement_problems() says so.
 };
 
-// Sets the number of replicas of each blob, or `all_replicas`. The plan is empty if that changes nothing. Fails with:
-//   ErrorCode::invalid        if the number is 1, because a push needs two replicas (P1), or exceeds max_replicas
-//   ErrorCode::precondition   if the registry's format is older than scale_out_format, or for too few members
+// Fails with ErrorCode::invalid if `replicas` is 1, because a push needs two (P1), or exceeds max_replicas. Fails with
+// ErrorCode::precondition if it is a number and `format` is older than scale_out_format.
+Result<void> check_replicas(std::uint64_t replicas, std::uint32_t format);
+
+// Sets the number of replicas of each blob, or `all_replicas`. The plan is empty if that changes nothing. Fails as
+// check_replicas() does, and with ErrorCode::precondition for too few members.
 Result<Plan> plan_set_replicas(const Planning& planning, std::uint64_t replicas,
                                TooFewMembers too_few = TooFewMembers::refuse);
 

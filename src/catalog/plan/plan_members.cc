@@ -3,6 +3,7 @@
 
 #include "catalog/plan/addresses.h"
 #include "catalog/plan/format_plan.h"
+#include "catalog/plan/placement_plan.h"
 #include "catalog/plan/plan_parts.h"
 
 namespace hansa::catalog {
@@ -43,12 +44,13 @@ Result<void> claim_addresses(const Planning& planning, std::string_view id, cons
 }  // namespace
 
 Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const NodeRecord& node,
-                            io::Duration tick_length) {
+                            io::Duration tick_length, std::uint64_t replicas) {
   HANSA_TRY(const auto tick, planning.view.tick());
   HANSA_TRY(const auto layout, planning.view.layout());
   HANSA_TRY(const auto self, planning.view.node(id));
   if (tick || layout || self)
     return make_error(ErrorCode::exists, "the catalog is already bootstrapped; join the cluster instead");
+  HANSA_CHECK(check_replicas(replicas, node.format));
   TickRecord first;
   first.operation = planning.operation;
   first.number = 1;
@@ -58,6 +60,7 @@ Result<Plan> plan_bootstrap(const Planning& planning, std::string_view id, const
   alone.operation = planning.operation;
   alone.number = 1;
   alone.members.emplace_back(id);
+  alone.replicas = replicas;
   NodeRecord record = node;
   record.operation = planning.operation;
   Draft draft(planning.operation);

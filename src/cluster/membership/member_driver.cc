@@ -18,7 +18,8 @@ std::uint64_t absolute_difference(std::uint64_t a, std::uint64_t b) {
 // Returns true if the load has changed enough to justify a commit, which every member has to apply.
 bool is_significant_change(const catalog::AliveRecord& before, const catalog::AliveRecord& now) {
   return before.requests != now.requests || before.uploads != now.uploads || before.disk_total != now.disk_total ||
-         before.missing != now.missing || before.may_leave_at != now.may_leave_at ||
+         before.missing != now.missing || before.surplus != now.surplus || before.full != now.full ||
+         before.may_leave_at != now.may_leave_at ||
          absolute_difference(before.disk_available, now.disk_available) >= significant_disk_change ||
          absolute_difference(before.sent, now.sent) + absolute_difference(before.received, now.received) >=
              significant_traffic;
@@ -26,15 +27,33 @@ bool is_significant_change(const catalog::AliveRecord& before, const catalog::Al
 
 // Returns true if other members act on the change, as opposed to showing it or using it as a hint.
 bool is_urgent_change(const catalog::AliveRecord& before, const catalog::AliveRecord& now) {
-  return before.may_leave_at != now.may_leave_at ||
+  return before.may_leave_at != now.may_leave_at || before.full != now.full ||
          absolute_difference(before.disk_available, now.disk_available) > before.disk_available / urgent_disk_fraction;
+}
+
+// Returns nothing under `replicas: all`, where the other members have nothing to take over.
+Result<std::vector<std::string>> members_that_are_down(catalog::Snapshot& view) {
+  std::vector<std::string> down;
+  HANSA_TRY(const auto layout, view.layout());
+  if (!layout || layout->record.replicas == catalog::all_replicas) return down;
+  for (const std::string& id : layout->record.members) {
+    HANSA_TRY(const catalog::Revision alive, view.mod_of(catalog::keys::alive(id)));
+    if (alive == 0) down.push_back(id);
+  }
+  return down;
 }
 
 }  // namespace
 
 MemberDriver::MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id,
-                           Load load, Lead lead)
-    : store_(store), catalog_(catalog), log_(log), id_(std::move(id)), load_(std::move(load)), lead_(std::move(lead)) {}
+                           Load load, Lead lead, io::Duration repair_delay)
+    : store_(store),
+      catalog_(catalog),
+      log_(log),
+      id_(std::move(id)),
+      load_(std::move(load)),
+      lead_(std::move(lead)),
+      repair_delay_(repair_delay) {}
 
 io::Task<Result<void>> MemberDriver::start(catalog::NodeRecord record) {
   record_ = OwnRecord(std::move(record));
@@ -173,13 +192,28 @@ io::Task<void> MemberDriver::layout_loop() {
   }
 }
 
+// Adds one round to the members that are down, and returns those that are lost. Counting rounds instead of time keeps a
+// node that was suspended itself from giving up the others.
+std::set<std::string> MemberDriver::count_downtime() {
+  std::map<std::string, io::Duration> down_for;
+  std::set<std::string> lost;
+  for (const std::string& id : layout_work_.down) {
+    down_for[id] = down_for_[id] + layout_interval;
+    if (repair_delay_ > io::Duration::zero() && down_for[id] >= repair_delay_) lost.insert(id);
+  }
+  down_for_ = std::move(down_for);
+  return lost;
+}
+
 Result<MemberDriver::LayoutWork> MemberDriver::find_layout_work() {
+  std::set<std::string> lost = count_downtime();
   HANSA_TRY(auto view, catalog_.snapshot());
-  if (view.revision() == layout_work_.at) return layout_work_;
+  if (view.revision() == layout_work_.at && lost == layout_work_.lost) return layout_work_;
   const catalog::Planning planning{view, "dry-run", {}};
   LayoutWork work;
   work.at = view.revision();
-  HANSA_TRY(const auto plan, plan_layout_change(planning, {}));
+  work.lost = std::move(lost);
+  HANSA_TRY(const auto plan, plan_layout_change(planning, {}, work.lost));
   work.layout = plan.commit.has_value();
   HANSA_TRY(const auto nodes, view.nodes());
   for (const catalog::Member& node : nodes) {
@@ -188,6 +222,7 @@ Result<MemberDriver::LayoutWork> MemberDriver::find_layout_work() {
     if (leave) work.leaving.push_back(node.id);
     if (!leave && leave.error().code != ErrorCode::conflict) return leave.error();
   }
+  HANSA_TRY(work.down, members_that_are_down(view));
   layout_work_ = work;
   return work;
 }
@@ -206,7 +241,9 @@ io::Task<Result<void>> MemberDriver::change_layout() {
     if (!left && left.error().code != ErrorCode::conflict) co_return std::move(left).error();
     if (left) log_.info("a drained member left the cluster", {{"node", id}});
   }
-  catalog::Planner plan = [leader](const catalog::Planning& planning) { return plan_layout_change(planning, *leader); };
+  catalog::Planner plan = [leader, lost = due.lost](const catalog::Planning& planning) {
+    return plan_layout_change(planning, *leader, lost);
+  };
   HANSA_CO_TRY(const auto done, co_await catalog_.submit(std::move(plan)));
   if (done.changed) log_.info("changed the cluster layout", {{"revision", done.revision}});
   co_return Result<void>{};

@@ -14,6 +14,9 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
+#include <vector>
 
 #include "base/log.h"
 #include "catalog/catalog.h"
@@ -37,8 +40,10 @@ class MemberDriver {
   using Lead = std::function<io::Task<Result<std::optional<catalog::TaskLeadership>>>()>;
   // Returns the current load figures of this node.
   using Load = std::function<catalog::AliveRecord()>;
-  MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id, Load load,
-               Lead lead);
+  // Under a layout with a number of replicas, a member that has been down for `repair_delay` leaves the layout until it
+  // returns. 0 means that it stays.
+  MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id, Load load, Lead lead,
+               io::Duration repair_delay = {});
 
   // Registers this run by writing node/<id> and alive/<id>. Waits for the liveness lease of a previous run to expire.
   // Fails with ErrorCode::conflict if another process is running with this node's id.
@@ -65,7 +70,10 @@ class MemberDriver {
     catalog::Revision at = 0;          // The revision of the view from which this was computed.
     bool layout = false;               // The layout must change.
     std::vector<std::string> leaving;  // Draining members that may now leave.
+    std::vector<std::string> down;     // Members without a liveness lease, if the layout has a number of replicas.
+    std::set<std::string> lost;        // The members that were taken as lost for this computation.
   };
+  std::set<std::string> count_downtime();
   Result<LayoutWork> find_layout_work();
   io::Task<Result<void>> change_layout();
 
@@ -75,12 +83,14 @@ class MemberDriver {
   const std::string id_;
   Load load_;
   Lead lead_;
+  const io::Duration repair_delay_;
   OwnRecord record_;
   catalog::Revision started_at_ = 0;  // node/<id> was written at this revision or later.
   std::unique_ptr<meta::Lease> lease_;
   catalog::AliveRecord published_;
-  io::Duration since_published_{};  // Counted in rounds of alive_loop().
-  LayoutWork layout_work_;          // Cached. It changes only when the view does.
+  io::Duration since_published_{};                // Counted in rounds of alive_loop().
+  LayoutWork layout_work_;                        // Cached. It changes only when the view does.
+  std::map<std::string, io::Duration> down_for_;  // Counted in rounds of layout_loop().
   std::atomic<bool> displaced_ = false;
 };
 

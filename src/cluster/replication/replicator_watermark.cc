@@ -1,13 +1,17 @@
 // The part of Replicator that decides when a watermark is published and what it claims.
 #include <algorithm>
 
+#include "cluster/membership/scaling.h"
 #include "cluster/replication/replicator.h"
 
 namespace hansa::cluster {
 
 io::Task<Result<void>> Replicator::publish(bool verified) {
   const io::MonotonicTime now = ports_.clock.monotonic();
-  if (!urgent_ && now - published_at_ < publish_interval) co_return Result<void>{};
+  // Every member applies every watermark, so a large cluster publishes less often, except after a layout change.
+  const bool routine = published_layout_ == placement_->layout().number;
+  const io::Duration interval = scaled_interval(publish_interval, routine ? placement_->layout().members.size() : 0);
+  if (!urgent_ && now - published_at_ < interval) co_return Result<void>{};
   catalog::ClusterLayout layout;
   catalog::Revision layout_revision = 0;
   {

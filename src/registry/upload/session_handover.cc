@@ -72,6 +72,12 @@ bool SessionHandover::is_active() const {
   return self != members.end() && self->record.state == catalog::NodeState::active;
 }
 
+bool SessionHandover::is_full() const {
+  const auto members = deps_.members.members();
+  const cluster::MemberState* self = members.find(deps_.members.self());
+  return self != nullptr && self->load.full;
+}
+
 io::Task<Result<std::shared_ptr<const void>>> SessionHandover::pin(std::string id) {
   while (true) {
     {
@@ -93,7 +99,7 @@ io::Task<Result<std::shared_ptr<const void>>> SessionHandover::pin(std::string i
 // The caller opens the session before this reads the node's state. Either this function or move_all() therefore sees a
 // session that is opened just as the drain begins.
 io::Task<Result<void>> SessionHandover::place_new(std::string id) {
-  if (is_active()) co_return Result<void>{};
+  if (is_active() && !is_full()) co_return Result<void>{};
   co_await try_move(id);
   HANSA_CO_CHECK(co_await pin(std::move(id)));  // move_all() may be moving the session.
   co_return Result<void>{};
@@ -165,6 +171,7 @@ io::Task<Result<io::PeerResponse>> SessionHandover::on_adopt(io::PeerRequest pee
   HANSA_CO_TRY(auto request, decode_adopt_request(peer_request.arguments));
   if (const auto open = deps_.sessions.find(request.id)) co_return answer_for_open_session(*open, request);
   if (!is_active()) co_return make_error(ErrorCode::unavailable, Subject::upload, "this node is draining too");
+  if (is_full()) co_return make_error(ErrorCode::out_of_space, Subject::upload, "the disk of this node is full");
   if (deps_.sessions.full()) co_return make_error(ErrorCode::too_many, Subject::upload, "too many uploads are open");
   const auto received = deps_.relays.find_received(request.id);
   if (received && received->term >= request.term) {

@@ -36,8 +36,12 @@ class SessionHandover {
   // Waits until the session is not moving, and prevents it from moving for as long as the result exists.
   io::Task<Result<std::shared_ptr<const void>>> pin(std::string id);
 
-  // Moves a session that was just opened if this node is draining or has left. After a failure the session stays here.
+  // Moves a session that was just opened if this node is draining, has left or is full. After a failure the session
+  // stays here.
   io::Task<Result<void>> place_new(std::string id);
+
+  // Returns true if this node has published that its disk takes no new replicas.
+  bool is_full() const;
 
   // Moves every session that no request is using, and returns the ids of the sessions that remain.
   io::Task<std::set<std::string>> move_all();

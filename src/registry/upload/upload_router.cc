@@ -148,6 +148,24 @@ bool is_live_member(const cluster::Membership& members, const io::NodeId& node) 
 
 }  // namespace
 
+io::Task<Result<void>> UploadRouter::push(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                                          io::ByteSource& body) {
+  if (failover_ && failover_->handover.is_full()) {
+    return push_in_session(std::move(who), std::move(repository), std::move(digest), body);
+  }
+  return local_.push(std::move(who), std::move(repository), std::move(digest), body);
+}
+
+// Unlike a push in one step, a session can move to a member that has room.
+io::Task<Result<void>> UploadRouter::push_in_session(auth::Access who, oci::RepositoryName repository,
+                                                     oci::Digest digest, io::ByteSource& body) {
+  HANSA_CO_TRY(const auto opened, co_await begin(who, repository, digest.algorithm()));
+  auto finished = co_await finish(who, repository, opened.session, std::nullopt, body, std::move(digest));
+  // The client does not know the session, so it cannot resume. If this fails too, the session expires.
+  if (!finished) (void)co_await cancel(std::move(who), std::move(repository), opened.session);
+  co_return finished;
+}
+
 io::Task<Result<UploadStatus>> UploadRouter::begin(auth::Access who, oci::RepositoryName repository,
                                                    oci::Algorithm algorithm) {
   HANSA_CO_TRY(auto opened, co_await local_.begin(std::move(who), std::move(repository), algorithm));

@@ -34,8 +34,10 @@ class UploadRouter {
                std::optional<Failover> failover)
       : local_(local), sessions_(sessions), cluster_(cluster), failover_(failover) {}
 
-  // These methods implement Registry::begin_upload(), upload_status(), append_upload(), finish_upload() and
+  // These methods implement Registry::push_blob(), begin_upload(), upload_status(), append_upload(), finish_upload() and
   // cancel_upload().
+  io::Task<Result<void>> push(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                              io::ByteSource& body);
   io::Task<Result<UploadStatus>> begin(auth::Access who, oci::RepositoryName repository, oci::Algorithm algorithm);
   io::Task<Result<UploadStatus>> status(auth::Access who, oci::RepositoryName repository, std::string session);
   io::Task<Result<UploadStatus>> append(auth::Access who, oci::RepositoryName repository, std::string session,
@@ -48,6 +50,8 @@ class UploadRouter {
   void serve(cluster::PeerDispatch& dispatch);
 
  private:
+  io::Task<Result<void>> push_in_session(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
+                                         io::ByteSource& body);
   // Checks the permissions, sets `request.user` and executes the request on the owner. `body` may be null.
   io::Task<Result<UploadStatus>> route(auth::Access who, UploadRequest request, io::ByteSource* body);
   io::Task<Result<UploadStatus>> route_to_owner(UploadRequest request, io::ByteSource* body, io::NodeId opened_by);

@@ -1,0 +1,54 @@
+#include "cluster/placement/placement_service.h"
+
+#include <utility>
+
+#include "cluster/replication/blob_transfer.h"
+#include "cluster/replication/blob_wire.h"
+
+namespace hansa::cluster {
+
+PlacementService::PlacementService(const Ports& ports, const Options& options)
+    : ports_(ports.replication),
+      space_(ports.disk, options.root, options.min_free_space),
+      confirmer_(ports.replication, ports.selector),
+      dropper_({.replication = ports.replication,
+                .files = ports.files,
+                .selector = ports.selector,
+                .confirmer = confirmer_,
+                .may_delete = ports.may_delete},
+               options.drop_delay) {}
+
+void PlacementService::attach(Replicator::Ports& replicator) {
+  replicator.is_full = [this] { return space_.is_full(); };
+  replicator.full_members = [this] { return full_members(); };
+  replicator.member_has = [this](std::string member, oci::Digest digest) {
+    return member_has(std::move(member), std::move(digest));
+  };
+}
+
+void PlacementService::add_progress(ReplicationProgress& progress) {
+  const auto surplus = dropper_.surplus();
+  const auto dropped = dropper_.dropped();
+  const auto placement = dropper_.placement();
+  progress.surplus = surplus.blobs;
+  progress.surplus_bytes = surplus.bytes;
+  progress.dropped_blobs = dropped.blobs;
+  progress.dropped_bytes = dropped.bytes;
+  progress.full = placement && placement->is_partial() && space_.is_full();
+}
+
+std::set<std::string> PlacementService::full_members() const {
+  std::set<std::string> full;
+  for (const MemberState& member : ports_.members.members()) {
+    if (member.in_layout && member.load.full) full.insert(member.id.value());
+  }
+  return full;
+}
+
+io::Task<bool> PlacementService::member_has(std::string member, oci::Digest digest) {
+  const auto response = co_await call_peer(ports_.peers, ReplicationOptions().request_timeout, io::NodeId(member),
+                                           "blob.receipt", wire::encode_receipt_arguments(digest));
+  co_return response.has_value();
+}
+
+}  // namespace hansa::cluster

@@ -1,0 +1,80 @@
+// SurplusDropper deletes the replicas on this disk that the layout does not assign to this node, once the members of
+// their placements have confirmed theirs (drop_rule.h). It learns of such files by listing the disk after each layout
+// change, and from every receipt that the disk gives. Under `replicas: all` it only watches the layout.
+//
+// Thread safety: call run() on the scope's executor. The other methods are thread-safe. The ports must outlive this
+// object, and the scope must be closed before it is destroyed.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "cluster/placement/replica_confirmer.h"
+#include "cluster/placement/surplus_replicas.h"
+#include "io/scope.h"
+
+namespace hansa::cluster {
+
+class SurplusDropper {
+ public:
+  struct Ports {
+    ReplicationPorts replication;
+    blob::BlobMaintenance& files;
+    PeerSelector& selector;
+    ReplicaConfirmer& confirmer;
+    // Returns false while the view or the data directory cannot be trusted. Runs on a pool thread.
+    std::function<bool()> may_delete;
+  };
+  // A file stays for at least `delay` after its last receipt, because the push that asked for it may still read it.
+  SurplusDropper(Ports ports, io::Duration delay) : ports_(std::move(ports)), delay_(delay) {}
+
+  void run(io::TaskScope& scope) { scope.spawn("drop surplus replicas", loop()); }
+  // The blob store must call this for every receipt, under the digest's lock and after it has read the receipt's tick.
+  void note_receipt(const oci::Digest& digest);
+
+  // Returns the placement as of the last round, which is null before the first one.
+  std::shared_ptr<const catalog::Placement> placement() const;
+  SurplusReplicas::Totals surplus() const { return surplus_.totals(); }
+  SurplusReplicas::Totals dropped() const { return {.blobs = dropped_blobs_, .bytes = dropped_bytes_}; }
+
+ private:
+  struct Candidate {
+    SurplusReplicas::Attempt attempt;
+    std::vector<std::string> to_ask = {};  // The members of the placement that have not been asked. The last is next.
+    std::vector<catalog::ReplicaReceipt> confirmations = {};
+  };
+
+  io::Task<void> loop();
+  io::Task<Result<void>> round();
+  void adopt(std::shared_ptr<const catalog::Placement> placement);
+  io::Task<Result<void>> continue_listing(const catalog::Placement& placement);
+  io::Task<Result<std::vector<Candidate>>> select(const catalog::Placement& placement,
+                                                  std::vector<SurplusReplicas::Attempt> attempts);
+  io::Task<Result<void>> collect_confirmations(const catalog::Placement& placement, std::vector<Candidate>& candidates);
+  io::Task<Result<void>> drop_or_postpone(const catalog::Placement& placement, Candidate candidate,
+                                          catalog::TickNumber tick);
+  const std::string& self() const { return ports_.replication.members.self().value(); }
+  io::MonotonicTime now() const { return ports_.replication.clock.monotonic(); }
+
+  const Ports ports_;
+  const io::Duration delay_;
+  SurplusReplicas surplus_;
+  mutable Mutex mutex_;
+  std::shared_ptr<const catalog::Placement> placement_ HANSA_GUARDED_BY(mutex_);
+  std::atomic<std::uint64_t> dropped_blobs_ = 0;
+  std::atomic<std::uint64_t> dropped_bytes_ = 0;
+
+  // The state of the listing, which is used only on the executor.
+  bool listing_ = false;
+  std::optional<oci::Digest> listed_to_;
+  io::MonotonicTime next_listing_;
+};
+
+}  // namespace hansa::cluster
