@@ -91,8 +91,10 @@ std::string health_text(const nlohmann::json& status) {
 }
 
 std::string member_name(const nlohmann::json& status, const std::string& id) {
-  for (const auto& member : status.value("members", nlohmann::json::array())) {
-    if (member.value("id", "") == id) return member.value("name", id);
+  if (const auto members = status.find("members"); members != status.end()) {  // value() would copy all of them.
+    for (const auto& member : *members) {
+      if (member.value("id", "") == id) return member.value("name", id);
+    }
   }
   return id.empty() ? "-" : id;
 }

@@ -242,6 +242,24 @@ class FakeStatusPage(PageCase):
         self.browser.wait('return document.getElementById("replication").innerText.includes("n3 complete")', what='n3 is complete')
         self.assertTrue(self.browser.run('return document.querySelectorAll("#replication details")[0].open'))
 
+    def test_page_of_100_members_begins_with_what_needs_attention(self):
+        status = self.members(100)
+        dead = [member['id'] for member in status['members'][80:]]
+        for member in status['members']:
+            member.update(in_layout=True, alive=member['id'] not in dead)
+        status['degraded'] = [f'member {id} is down' for id in dead]
+        status['history'] = {'step_seconds': 5, 'members': [
+            {'id': f'n{i}', 'sent': [i * MIB] * 120, 'received': [0] * 120} for i in range(1, 101)]}
+        self.respond_with(status)
+        self.open()
+        rows = self.browser.run('return [...document.querySelectorAll("#members tbody tr")].map((row) => row.dataset.member)')
+        self.assertEqual((len(rows), rows[:20]), (100, dead))
+        charts = self.browser.run('return [...document.querySelectorAll("[data-chart]")].map((one) => one.dataset.chart)')
+        self.assertEqual(charts, ['total'] + [f'n{i}' for i in range(89, 101)])
+        self.assertEqual(self.text('#alarms summary'), '12 more')
+        self.assertIn('n81 unavailable', self.text('#replication'))
+        self.assertIn('80 of 100 members have their blobs', self.text('#replication'))
+
     def test_markup_and_scripts_in_the_status_are_shown_as_text(self):
         status = self.members(2)
         evil = '<img src=x onerror="document.title=1"><script>window.owned = 1</script>'

@@ -3,6 +3,8 @@ import type { ClusterStatus, Member, MetadataStatus, Samples } from '../api/oper
 import { counted, durationText, sizeText, sum } from '../lib/format';
 
 export const samplesPerChart = 120;
+/** With more members, the page leaves out the details of those that need no attention. */
+export const maxDetailedMembers = 12;
 
 export type Tone = 'good' | 'warn' | 'bad' | 'quiet';
 
@@ -62,6 +64,17 @@ export function trafficOf(status: ClusterStatus) {
     received: received.slice(-samplesPerChart),
   }));
 }
+
+/** Returns the `maxDetailedMembers` series with the most traffic, in their given order. */
+export function busiest<T extends { sent: Samples; received: Samples }>(series: T[]): T[] {
+  const ranked = series.map((one) => ({ one, total: sum(known([...one.sent, ...one.received])) }));
+  const top = ranked.sort((a, b) => b.total - a.total).slice(0, maxDetailedMembers);
+  return series.filter((one) => top.some((entry) => entry.one === one));
+}
+
+/** Returns the members in the order of the table. A long table begins with those that are dead. */
+export const listedMembers = ({ members }: ClusterStatus) =>
+  members.length > maxDetailedMembers ? [...members].sort((a, b) => Number(a.alive) - Number(b.alive)) : members;
 
 /** Adds series that are aligned at their newest sample. A sum is null if all its samples are unknown. */
 export function sumOfSeries(series: Samples[]): Samples {

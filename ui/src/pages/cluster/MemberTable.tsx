@@ -3,7 +3,7 @@ import type { ClusterStatus, Member } from '../../api/operations';
 import { Bar, Card, Table } from '../../components/display';
 import { counted, sizeText } from '../../lib/format';
 import { webUrl } from '../../lib/paths';
-import { contentOf, currentRate, nameOf, rateText, trafficOf } from '../../model/cluster';
+import { contentOf, currentRate, listedMembers, nameOf, rateText } from '../../model/cluster';
 
 const fullDisk = 0.9;
 const nearlyFullDisk = 0.8;
@@ -49,7 +49,7 @@ function StateCell({ status, member }: MemberProps) {
 
 function LoadCell({ status, member }: MemberProps) {
   if (!member.alive) return <Cell name="load" />;
-  const traffic = trafficOf(status).find(({ id }) => id === member.id);
+  const traffic = status.history?.members.find(({ id }) => id === member.id);
   const open = `${member.requests ? `${counted(member.requests, 'request')}, ` : ''}${counted(member.uploads ?? 0, 'upload')} open`;
   return (
     <Cell name="load" detail={open}>
@@ -133,7 +133,7 @@ export function MemberTable({ status }: { status: ClusterStatus }) {
           </tr>
         </thead>
         <tbody>
-          {status.members.map((member) => (
+          {listedMembers(status).map((member) => (
             <MemberRow key={member.id} status={status} member={member} />
           ))}
         </tbody>

@@ -14,6 +14,8 @@ import { Replication } from './Replication';
 import { Throughput } from './Throughput';
 import { useClusterStatus, type Poll } from './useClusterStatus';
 
+const maxOpenAlarms = 8;
+
 function Freshness({ poll: { receivedAt, failure } }: { poll: Poll }) {
   const [now, setNow] = useState(Date.now());
   useInterval(() => setNow(Date.now()), 1000);
@@ -46,15 +48,18 @@ function Alarms({ status }: { status: ClusterStatus }) {
   const { degraded = [], drift = [] } = status;
   if (degraded.length + drift.length === 0) return null;
   const names = (ids: string[]) => ids.map((id) => nameOf(status, id)).join(', ');
+  const items = degraded.map((text) => <li key={text}>{text}</li>);
   return (
     <Notice tone="warn">
       <div id="alarms">
         <h2>Needs attention</h2>
-        <ul id="degraded">
-          {degraded.map((text) => (
-            <li key={text}>{text}</li>
-          ))}
-        </ul>
+        <ul id="degraded">{items.slice(0, maxOpenAlarms)}</ul>
+        {items.length > maxOpenAlarms && (
+          <details>
+            <summary>{items.length - maxOpenAlarms} more</summary>
+            <ul>{items.slice(maxOpenAlarms)}</ul>
+          </details>
+        )}
         {drift.length > 0 && (
           <div id="drift">
             <h3>Settings that differ between members</h3>

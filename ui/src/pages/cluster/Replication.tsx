@@ -1,7 +1,7 @@
 import type { ClusterStatus, Member } from '../../api/operations';
 import { Card } from '../../components/display';
 import { counted } from '../../lib/format';
-import { contentOf, nameOf, repairText } from '../../model/cluster';
+import { contentOf, maxDetailedMembers, nameOf, repairText } from '../../model/cluster';
 
 function MemberReplication({ status, member }: { status: ClusterStatus; member: Member }) {
   const name = nameOf(status, member.id);
@@ -34,12 +34,20 @@ function MemberReplication({ status, member }: { status: ClusterStatus; member: 
 }
 
 export function Replication({ status }: { status: ClusterStatus }) {
+  const { members } = status;
+  const isComplete = (member: Member) => contentOf(status, member).tone === 'good';
+  const listed = members.length > maxDetailedMembers ? members.filter((member) => !isComplete(member)) : members;
   return (
     <Card title="Replication">
       <ul id="replication" class="card-body">
-        {status.members.map((member) => (
+        {listed.map((member) => (
           <MemberReplication key={member.id} status={status} member={member} />
         ))}
+        {listed.length < members.length && (
+          <li class="good">
+            {members.length - listed.length} of {members.length} members have their blobs.
+          </li>
+        )}
       </ul>
     </Card>
   );

@@ -1,7 +1,16 @@
 // Throughput charts, with the newest sample on the right. Labels are HTML, because the SVG is stretched to fit.
 import type { ClusterStatus, Samples } from '../../api/operations';
 import { Card } from '../../components/display';
-import { currentRate, known, nameOf, rateText, samplesPerChart, sumOfSeries, trafficOf } from '../../model/cluster';
+import {
+  busiest,
+  currentRate,
+  known,
+  nameOf,
+  rateText,
+  samplesPerChart,
+  sumOfSeries,
+  trafficOf,
+} from '../../model/cluster';
 
 const width = 600;
 const height = 100;
@@ -80,6 +89,8 @@ function Chart({ name, traffic, top, minutes }: { name: string; traffic: Traffic
 
 export function Throughput({ status }: { status: ClusterStatus }) {
   const members = trafficOf(status);
+  const charted = busiest(members);
+  const top = axisTop(charted);
   const minutes = Math.round((samplesPerChart * (status.history?.step_seconds ?? 0)) / 60);
   const total = {
     id: 'total',
@@ -96,16 +107,15 @@ export function Throughput({ status }: { status: ClusterStatus }) {
     <Card title="Throughput, including traffic between members" aside={legend}>
       <div class="charts card-body">
         {members.length > 1 && <Chart name="All members" traffic={total} top={axisTop([total])} minutes={minutes} />}
-        {members.map((traffic) => (
-          <Chart
-            key={traffic.id}
-            name={nameOf(status, traffic.id)}
-            traffic={traffic}
-            top={axisTop(members)}
-            minutes={minutes}
-          />
+        {charted.map((traffic) => (
+          <Chart key={traffic.id} name={nameOf(status, traffic.id)} traffic={traffic} top={top} minutes={minutes} />
         ))}
       </div>
+      {charted.length < members.length && (
+        <p class="card-body quiet">
+          These are the {charted.length} busiest of {members.length} members.
+        </p>
+      )}
     </Card>
   );
 }
