@@ -190,21 +190,23 @@ void ApiKeys::note_use(const ApiKeyRecord& key) {
 io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
   HANSA_CO_CHECK(co_await catalog_.barrier());
   HANSA_CO_TRY(auto page, co_await list_records<ApiKeyRecord>(catalog_, std::move(query)));
+  HANSA_CO_CHECK(co_await catalog_.await_stable());
   for (ApiKeyRecord& key : page.records) key.last_used_ms = usage_.last_use(key);
   co_return page;
 }
 
 io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke(std::string id, std::string user) {
   HANSA_CO_CHECK(co_await catalog_.barrier());
+  std::optional<std::string> owner;
   {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
     HANSA_CO_TRY(const auto key, find_record<ApiKeyRecord>(view, keys::api_key(id)));
-    if (!key || (!user.empty() && key->user != user)) {
-      co_return refuse_key(ErrorCode::not_found, "there is no API key with this id");
-    }
-    user = key->user;
+    if (key && (user.empty() || key->user == user)) owner = key->user;
   }
-  co_return co_await revoke_tree(std::move(user), std::move(id));
+  if (owner) co_return co_await revoke_tree(*std::move(owner), std::move(id));
+  // The caller may conclude that the key no longer works, so its revocation must have reached every node.
+  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  co_return refuse_key(ErrorCode::not_found, "there is no API key with this id");
 }
 
 io::Task<Result<std::vector<ApiKeyRecord>>> ApiKeys::revoke_all(std::string user) {

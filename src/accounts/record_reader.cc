@@ -38,9 +38,10 @@ io::Task<Result<ReadPoint>> RecordReader::begin(const std::string& key, std::str
       HANSA_CO_TRY(point.slot, take_slot(client));
     }
   }
-  auto passed = co_await catalog_.barrier();
+  auto passed = co_await catalog_.begin_read(key);
   if (passed) {
     point.barrier = {.revision = passed->revision, .round = passed->round};
+    point.leased = catalog::is_leased(*passed);
     co_return point;
   }
   const ErrorCode code = passed.error().code;
@@ -76,17 +77,20 @@ Result<std::shared_ptr<void>> RecordReader::take_slot(const std::string& client)
   });
 }
 
-RecordReader::Untyped RecordReader::read_view(meta::Revision at_least, const std::string& key, Decoder decoder) {
+RecordReader::Untyped RecordReader::read_view(meta::Revision at_least, const std::string& key, Decoder decoder,
+                                              meta::Revision& revision) {
   Entry& entry = entry_for(key);
   const io::BootTime now = catalog_.boot_time();
   {
     const MutexLock guard(entry.mutex);
     if (entry.key == key && entry.revision >= at_least && now - entry.read_at < record_recheck_interval) {
+      revision = entry.revision;
       return entry.record;
     }
   }
   HANSA_TRY(auto view, catalog_.snapshot());
   HANSA_TRY(const auto stored, view.get(key));
+  revision = view.revision();
   const MutexLock guard(entry.mutex);
   // Made-up credentials must not displace real ones.
   if (stored == nullptr && entry.key != key && entry.record != nullptr) return nullptr;
@@ -113,7 +117,8 @@ io::Task<RecordReader::Untyped> RecordReader::read_during_outage(const Error& ou
   }
   if (!catalog_.passed_within(cluster_->max_staleness)) co_return outage;
   HANSA_CO_TRY(const bool deleted, is_reported_deleted(key));
-  HANSA_CO_TRY(auto record, read_view(std::numeric_limits<meta::Revision>::max(), key, decoder));
+  meta::Revision revision = 0;
+  HANSA_CO_TRY(auto record, read_view(std::numeric_limits<meta::Revision>::max(), key, decoder, revision));
   if (deleted || record == nullptr) co_return outage;
   co_return record;
 }
@@ -164,8 +169,12 @@ io::Task<Result<io::PeerResponse>> RecordReader::on_get(io::PeerRequest request)
     co_return make_error(ErrorCode::invalid, Subject::request, "malformed account.get request");
   }
   HANSA_CO_CHECK(co_await catalog_.barrier());
-  HANSA_CO_TRY(auto view, catalog_.snapshot());
-  HANSA_CO_TRY(const auto stored, view.get(*key));
+  std::unique_ptr<meta::KeyValue> stored;
+  {
+    HANSA_CO_TRY(auto view, catalog_.snapshot());
+    HANSA_CO_TRY(stored, view.get(*key));
+  }
+  HANSA_CO_CHECK(co_await catalog_.await_stable(*key));
   const nlohmann::json result = {{"value", stored ? stored->value : std::string()}};
   co_return io::PeerResponse{.result = result.dump(), .body = nullptr};
 }

@@ -1,6 +1,6 @@
 // RecordReader reads the records that authenticate a request, so that an acknowledged revocation holds on every node.
 //
-// It reads behind a barrier. If the metadata store is unreachable it asks the peers (verb account.get), and if none of
+// It reads behind a barrier or under a read lease. If the metadata store is unreachable it asks the peers (verb account.get), and if none of
 // them can answer it uses the local view for a limited time. Such a view never proves that a record is absent,
 // and never brings back a record that a peer has reported as deleted.
 //
@@ -50,8 +50,9 @@ struct ReadPoint {
   auth::PassedBarrier barrier = {};
   std::optional<Error> outage = std::nullopt;  // Why the barrier failed, if it did.
   std::shared_ptr<void> slot = nullptr;        // Counts against max_unknown_credentials while it exists.
+  bool leased = false;  // A lease took the place of the barrier, so the rest of the request cannot rely on one.
 
-  std::optional<auth::PassedBarrier> passed() const { return outage ? std::nullopt : std::optional(barrier); }
+  std::optional<auth::PassedBarrier> passed() const { return outage || leased ? std::nullopt : std::optional(barrier); }
 };
 
 class RecordReader {
@@ -62,7 +63,7 @@ class RecordReader {
   // `cluster` is nullopt on a single node.
   RecordReader(catalog::Catalog& catalog, std::optional<ClusterPorts> cluster) : catalog_(catalog), cluster_(cluster) {}
 
-  // Passes a barrier for a request of `client` that presents the credential stored at `key`. Fails with too_many if the
+  // Begins the read for a request of `client` that presents the credential stored at `key`. Fails with too_many if the
   // view lacks the key and too many such requests are waiting. `client` may be empty. `key` must outlive the task.
   io::Task<Result<ReadPoint>> begin(const std::string& key, std::string client);
 
@@ -73,7 +74,12 @@ class RecordReader {
     if (point.outage) {
       found = co_await read_during_outage(*point.outage, key, &decode_untyped<Record>);
     } else {
-      found = read_view(point.barrier.revision, key, &decode_untyped<Record>);
+      meta::Revision revision = 0;
+      found = read_view(point.barrier.revision, key, &decode_untyped<Record>, revision);
+      // Without a barrier or a lease the result may be out of date anyway.
+      if (point.barrier.revision != 0 && !catalog_.is_stable(key, revision)) {
+        HANSA_CO_CHECK(co_await catalog_.await_stable(key, revision));
+      }
     }
     if (!found) co_return std::move(found).error();
     co_return std::static_pointer_cast<const Record>(*std::move(found));
@@ -113,7 +119,8 @@ class RecordReader {
   Entry& entry_for(const std::string& key) { return entries_[std::hash<std::string>{}(key) % cached_records]; }
   Result<bool> is_known(const std::string& key);
   Result<std::shared_ptr<void>> take_slot(const std::string& client);
-  Untyped read_view(meta::Revision at_least, const std::string& key, Decoder decoder);
+  // Sets `revision` to that of the view from which the result comes.
+  Untyped read_view(meta::Revision at_least, const std::string& key, Decoder decoder, meta::Revision& revision);
   io::Task<Untyped> read_during_outage(const Error& outage, const std::string& key, Decoder decoder);
   Result<void> note_deletion(const std::string& key);
   // Returns true if the view has the version of `key` that it had when a peer reported the key as absent.

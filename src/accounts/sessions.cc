@@ -71,6 +71,7 @@ io::Task<Result<Credential<SessionRecord>>> Sessions::find(std::string id, std::
 io::Task<Result<Page<SessionRecord>>> Sessions::list(ListQuery query) {
   HANSA_CO_CHECK(co_await catalog_.barrier());
   HANSA_CO_TRY(auto page, co_await list_records<SessionRecord>(catalog_, std::move(query)));
+  HANSA_CO_CHECK(co_await catalog_.await_stable());
   const std::int64_t now_ms = unix_ms(catalog_.wall_time());
   std::erase_if(page.records, [now_ms](const SessionRecord& session) { return now_ms >= session.expires_ms; });
   co_return page;

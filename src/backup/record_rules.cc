@@ -14,6 +14,7 @@ namespace {
 constexpr std::string_view excluded_keys[] = {
     // The metadata store and its members.
     "head", "tick", "restore", "layout", "addresses", "bucket-cluster", "node/", "alive/", "holds/", "seat/", "folded/",
+    "reader/",
     // Where the blobs are in a bucket.
     "object/", "trash/", "horizon", "scrubbed", "adoption/", "adopted/",
     // Work in progress.

@@ -118,6 +118,21 @@ io::Task<Result<meta::BarrierResult>> Catalog::barrier() {
   co_return passed;
 }
 
+io::Task<Result<void>> Catalog::await_stable(std::string_view scope, Revision revision) {
+  if (is_stable(scope, revision)) co_return Result<void>{};
+  co_return co_await leases_.load()->await_stable(scope, revision);
+}
+
+io::Task<Result<void>> Catalog::await_stable(std::string_view scope) {
+  if (leases_ == nullptr) co_return Result<void>{};
+  Revision revision = 0;
+  {
+    HANSA_CO_TRY(const Snapshot now, snapshot());
+    revision = now.revision();
+  }
+  co_return co_await await_stable(scope, revision);
+}
+
 bool Catalog::passed_within(io::Duration span) const {
   const std::int64_t began = last_barrier_.load();
   return began != never && clock_.boot().since_boot.count() - began <= span.count();
@@ -137,7 +152,7 @@ io::Task<Result<std::optional<Submitted>>> Catalog::speculate(const Planner& pla
   co_return std::optional<Submitted>();
 }
 
-io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight) {
+io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std::string_view scope) {
   // Speculate only on a single node. In a cluster, a wrong guess would cost a consensus round.
   if (weight == Weight::predictable && changes_ != nullptr) {
     HANSA_CO_TRY(auto done, co_await speculate(planner));
@@ -164,10 +179,16 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight) {
       barrier_passed = true;
       continue;
     }
+    if (!plan || !plan->commit) HANSA_CO_CHECK(co_await await_stable(scope, planned_at));
     if (!plan) co_return std::move(plan).error();
     if (!plan->commit) co_return Submitted{planned_at, false, operation};
+    ReadLeases* const leases = leases_;
+    const bool must_wait = leases != nullptr && leases->affects_readers(*plan->commit);
     HANSA_CO_TRY(const meta::CommitOutcome outcome, co_await commit(*std::move(plan), planned_at));
-    if (outcome.status == meta::CommitStatus::committed) co_return Submitted{outcome.revision, true, operation};
+    if (outcome.status == meta::CommitStatus::committed) {
+      if (must_wait && !co_await leases->await_commit(outcome.revision)) co_return ambiguous();
+      co_return Submitted{outcome.revision, true, operation};
+    }
     if (outcome.status == meta::CommitStatus::unknown) co_return ambiguous();
     HANSA_CO_CHECK(co_await backoff(attempt));
     HANSA_CO_CHECK(co_await barrier());

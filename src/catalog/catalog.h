@@ -11,11 +11,13 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <string_view>
 
 #include "base/log.h"
 #include "catalog/plan/plan.h"
 #include "catalog/plan/speculation.h"
 #include "catalog/query/snapshot.h"
+#include "catalog/read_leases.h"
 #include "catalog/view/view.h"
 #include "io/clock.h"
 #include "io/random.h"
@@ -64,6 +66,26 @@ class Catalog {
   Result<Snapshot> snapshot();
   // Waits for the view to catch up. A snapshot taken afterwards includes every commit acknowledged before the call.
   io::Task<Result<meta::BarrierResult>> barrier();
+  // Like barrier(), but returns at once while this node has a read lease. The view may then lack what no client has seen
+  // yet, and also new blobs, new repositories and the records of background work (read_lease/rules.cc). It is meant for
+  // answers about the content or the credential that `scope` names, and for nothing else. See read_leases.h.
+  io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) {
+    ReadLeases* const leases = leases_;
+    return leases != nullptr ? leases->begin_read(scope) : barrier();
+  }
+  // Waits until no node can answer without the changes of `scope` up to `revision`. Call it between reading a snapshot
+  // and showing the result to a client, even after barrier(). Otherwise the client could see the old state afterwards.
+  // Fails only with ErrorCode::cancelled.
+  io::Task<Result<void>> await_stable(std::string_view scope, Revision revision);
+  // Does the same for everything that the view has shown so far.
+  io::Task<Result<void>> await_stable(std::string_view scope = all_records);
+  // Returns true if await_stable() would not wait. Cheap.
+  bool is_stable(std::string_view scope, Revision revision) const {
+    const ReadLeases* const leases = leases_;
+    return leases == nullptr || leases->is_stable(scope, revision);
+  }
+  // `leases` may be null. Otherwise it must exist until it has been replaced and all calls have returned.
+  void set_read_leases(ReadLeases* leases) { leases_ = leases; }
   // Returns true if any barrier that this process started within the last `span` (of boot time) has succeeded.
   bool passed_within(io::Duration span) const;
   io::BootTime boot_time() const { return clock_.boot(); }
@@ -75,9 +97,12 @@ class Catalog {
   //   max_plan_attempts.
   // - If the outcome is unknown, resubmits the identical commit (H8). Fails with ErrorCode::ambiguous if the outcome
   //   cannot be determined.
+  // - Returns a commit once it is stable, and a rejection or an empty plan once the records in `scope` are. The scope
+  //   must cover what the planner reads for such a result.
   //
   // The planner may be called several times, each time with a new operation id.
-  io::Task<Result<Submitted>> submit(Planner planner, Weight weight = Weight::light);
+  io::Task<Result<Submitted>> submit(Planner planner, Weight weight = Weight::light,
+                                     std::string_view scope = all_records);
 
   // Returns the per-repository change tracker, or null if the view is a replica that may be reloaded (see Changes).
   const Changes* changes() const { return changes_; }
@@ -103,6 +128,7 @@ class Catalog {
   Read read_;
   View& view_;
   const Changes* changes_ = nullptr;
+  std::atomic<ReadLeases*> leases_ = nullptr;
   io::Clock& clock_;
   io::Random& random_;
   Logger& log_;

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "catalog/records/reader_record.h"
 #include "config/units.h"
 
 namespace hansa::config {
@@ -282,6 +283,11 @@ Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& pr
   read_backfill_limits(in, out, problems);
   out.max_staleness = in.duration("cluster.maxStaleness");
   if (out.max_staleness < io::Duration::zero()) problems.error("cluster.maxStaleness", "must not be negative");
+  out.read_lease = in.duration("cluster.readLease");
+  if (out.read_lease != io::Duration::zero() &&
+      (out.read_lease < catalog::min_read_lease || out.read_lease > catalog::max_read_lease)) {
+    problems.error("cluster.readLease", "must be between 100ms and 10s, or 0 to pass a barrier for every read");
+  }
   out.stop_delay = in.duration("cluster.stopDelay");
   if (out.stop_delay < io::Duration::zero() || out.stop_delay > longest_stop_delay) {
     problems.error("cluster.stopDelay", "must be from 0s to 5m");

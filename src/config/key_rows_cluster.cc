@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 40> cluster_rows =
+const std::array<Key, 41> cluster_rows =
   {{
     {"cluster", object, built, "", "Settings for running several nodes as one registry"},
     {"cluster.node", object, built, "", "Addresses of this member"},
@@ -51,6 +51,8 @@ const std::array<Key, 40> cluster_rows =
     {"cluster.limits.backfillConcurrency", integer, built, "4", "Number of concurrent background transfers, 1 to 64"},
     {"cluster.maxStaleness", duration, built, "1h",
      "How long pulls are served from local metadata while the metadata store is unreachable"},
+    {"cluster.readLease", duration, built, "2s",
+     "How long a busy node answers pulls without asking the metadata store, 100ms to 10s; 0 asks for every pull"},
     {"cluster.stopDelay", duration, built, "5s", "How long a member keeps serving after SIGTERM while /readyz fails"},
     {"cluster.members", texts, built, "",
      "host:port of all members, as in zot; not needed, and it does not create a cluster"},

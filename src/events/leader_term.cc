@@ -100,6 +100,8 @@ io::Task<Result<void>> LeaderTerm::read_changes() {
   if (!batch.rescan && batch.keys.empty()) co_return Result<void>{};
   auto read = [this, &batch] { return read_entries(ports_.store, batch); };
   HANSA_CO_TRY(auto entries, co_await io::blocking(io::Pool::metadata, std::move(read)));
+  // The receiver of an event may pull from any node at once.
+  HANSA_CO_CHECK(co_await ports_.catalog.await_stable());
   if (batch.rescan) {
     backlog_.replace(std::move(entries));
   } else {

@@ -133,6 +133,7 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
   if (now.metadata && !now.bucket) export_replication(now);
   if (now.bucket) export_bucket(*now.bucket);
   if (now.log) export_log(*now.log);
+  if (now.read_leases) export_read_leases(*now.read_leases);
 }
 
 void ServerMetrics::export_replication(const NodeNumbers& now) {
@@ -180,6 +181,18 @@ void ServerMetrics::export_metadata(const MetadataNumbers& store) {
   set_counter("hansa_view_resyncs_total", store.resyncs, "Full reloads of the local copy of the metadata");
   set_counter("hansa_view_differences_total", store.view_differences,
               "Mismatches found between the members' local copies of the metadata");
+}
+
+void ServerMetrics::export_read_leases(const ReadLeaseNumbers& leases) {
+  set_gauge("hansa_read_lease_held", leases.held ? 1 : 0, "1 if this node has a read lease, otherwise 0");
+  set_gauge("hansa_read_lease_readers", leases.readers, "Nodes that are registered to take read leases");
+  set_counter("hansa_read_lease_reads_total", leases.reads, "Reads that began under a lease instead of a barrier");
+  set_counter("hansa_read_lease_waits_total", leases.waits, "Writes and answers that waited for the holders of leases");
+  registry_.counter("hansa_read_lease_wait_seconds_total", "Total duration of those waits", {})
+      .advance_to(leases.wait_seconds);
+  set_counter("hansa_read_lease_expired_waits_total", leases.expired_waits,
+              "Waits that lasted until the lease of a silent node had run out");
+  set_counter("hansa_read_lease_revocations_total", leases.revocations, "Leases of other nodes that this node revoked");
 }
 
 void ServerMetrics::export_bucket(const BucketNumbers& bucket) {

@@ -87,6 +87,17 @@ struct LogNumbers {
   std::uint64_t entries_since_checkpoint = 0;
 };
 
+// Figures of read leases (read_lease/settings.h). All but the first two are cumulative.
+struct ReadLeaseNumbers {
+  bool held = false;
+  std::uint64_t readers = 0;
+  std::uint64_t reads = 0;
+  std::uint64_t waits = 0;
+  double wait_seconds = 0;
+  std::uint64_t expired_waits = 0;
+  std::uint64_t revocations = 0;
+};
+
 // Figures of one upstream registry. All are cumulative, except for the last four.
 struct UpstreamNumbers {
   using Requests = std::map<std::pair<std::string, std::string>, std::uint64_t>;  // By method and status code.
@@ -143,6 +154,7 @@ struct NodeNumbers {
   std::map<std::string, std::int64_t> certificate_expiries = {};  // Seconds since 1970, by the certificate's use.
   std::optional<BucketNumbers> bucket = std::nullopt;
   std::optional<LogNumbers> log = std::nullopt;
+  std::optional<ReadLeaseNumbers> read_leases = std::nullopt;
   std::map<std::string, UpstreamNumbers> upstreams = {};    // By name.
   std::map<std::string, std::uint64_t> bearer_tokens = {};  // Cumulative. Requests with a JWT, by outcome.
 };
@@ -174,6 +186,7 @@ class ServerMetrics {
   void export_replication(const NodeNumbers& now);
   void export_metadata(const MetadataNumbers& store);
   void export_bucket(const BucketNumbers& bucket);
+  void export_read_leases(const ReadLeaseNumbers& leases);
   void export_log(const LogNumbers& log);
   void export_upstream(const std::string& name, const UpstreamNumbers& upstream);
   void set_gauge(const std::string& name, std::uint64_t value, const std::string& help);

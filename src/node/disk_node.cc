@@ -199,6 +199,7 @@ Result<void> DiskNode::open_blobs() {
   } else {
     plane_ = std::make_unique<registry::LocalDisk>(*catalog_, *blobs_);
   }
+  HANSA_CHECK(open_read_leases(identity_.node, identity_.boot, cluster));
   open_registry(identity_.node, identity_.boot, std::move(cluster));
   return {};
 }
@@ -273,6 +274,7 @@ io::Task<Result<void>> DiskNode::open() {
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
   start_mirror();
   if (cluster_) cluster_->serve(*registry_, peer_verbs());
+  if (read_leases_) read_leases_->start();
   start_maintenance();
   if (check_files_) scope_.spawn("check", check_files());
   if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());
@@ -285,6 +287,7 @@ io::Task<void> DiskNode::stop() {
   // A clean shutdown writes and removes files by path. If the directory was replaced, the server exits here.
   auto check_directory = [this] { return directory_.in_place(); };
   co_await io::blocking(io::Pool::metadata, std::move(check_directory));
+  if (read_leases_) co_await read_leases_->stop();
   if (cluster_) cluster_->end();
   co_await end_work();
   if (maintenance_) {

@@ -27,6 +27,7 @@ class DiskNode final : public NodeBase {
   io::Task<Result<void>> open() override;
   void begin_shutdown() override {
     if (cluster_) cluster_->begin_shutdown();
+    if (read_leases_) read_leases_->begin_shutdown();
   }
   io::Task<void> stop() override;
   std::string secret() const override { return options_.cluster ? options_.cluster->secret : identity_.secret; }

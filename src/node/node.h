@@ -44,6 +44,7 @@
 #include "mirror/mirror.h"
 #include "mirror/periodic/periodic.h"
 #include "object_store/object_store.h"
+#include "read_lease/settings.h"
 #include "registry/registry.h"
 
 namespace hansa::accounts {
@@ -120,6 +121,7 @@ struct ClusterOptions {
   std::string secret;             // Signs upload sessions. Must be the same on all members.
   // How old the view may be when it serves pulls while etcd is unreachable.
   io::Duration max_staleness = std::chrono::hours(1);
+  read_lease::Settings read_lease = {};
   cluster::Route route = cluster::Route::redirect;
   std::uint64_t backfill_rate = 0;  // The backfill limit in bytes per second. 0 means no limit.
   std::size_t backfill_concurrency = cluster::default_backfill_concurrency;  // The number of concurrent backfills.
@@ -141,7 +143,7 @@ struct ClusterOptions {
 
 // The settings of a stateless node, whose blobs are in a bucket. Its directory holds only caches, and it has a new id
 // at each start. Options::cluster must be set too. Of that, the node uses `cluster` (required), `url`, `peer`,
-// `max_staleness` and `rules`, and the settings of etcd if there is no commit log.
+// `max_staleness`, `read_lease` and `rules`, and the settings of etcd if there is no commit log.
 struct BucketOptions {
   std::string node;  // The id of this run. It must never have been used before.
   // If false, the node serves one command. It has no peers, does not register and runs no background jobs.
@@ -247,8 +249,9 @@ struct Status {
   cluster::ReplicationProgress repair;        // Meaningful on cluster members.
   std::uint64_t fetched_blobs = 0;            // Blobs fetched from other members.
   std::uint64_t fetched_bytes = 0;
-  std::optional<bucket::StorageStats> bucket;  // Set on a bucket.
-  std::optional<meta::log::LogStatus> log;     // Set if the metadata is in a commit log.
+  std::optional<read_lease::Statistics> read_leases;  // Set if the metadata store is remote.
+  std::optional<bucket::StorageStats> bucket;         // Set on a bucket.
+  std::optional<meta::log::LogStatus> log;            // Set if the metadata is in a commit log.
 };
 
 // The parts of the cluster status that the metrics show.

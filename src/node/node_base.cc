@@ -99,6 +99,23 @@ io::Task<Result<std::string>> NodeBase::raise_format() {
   co_return "raised the format to " + newest + "; versions of Hansa that lack it can no longer start";
 }
 
+Result<void> NodeBase::open_read_leases(const std::string& id, const std::string& boot,
+                                        const std::optional<registry::ClusterDependencies>& cluster) {
+  if (!options_.cluster) return {};
+  HANSA_TRY(read_leases_, read_lease::Service::open({.store = metadata(),
+                                                     .catalog = *catalog_,
+                                                     .clock = ports_.clock,
+                                                     .random = ports_.random,
+                                                     .executor = ports_.executor,
+                                                     .log = ports_.log,
+                                                     .peers = cluster ? &cluster->peers : nullptr,
+                                                     .members = cluster ? &cluster->members : nullptr,
+                                                     .node = id,
+                                                     .boot = boot},
+                                                    options_.cluster->read_lease));
+  return {};
+}
+
 void NodeBase::open_registry(const std::string& id, const std::string& boot,
                              std::optional<registry::ClusterDependencies> cluster) {
   counters_ = std::make_unique<maintenance::Counters>(
@@ -138,6 +155,7 @@ cluster::PeerDispatch NodeBase::peer_verbs() {
   cluster::PeerDispatch dispatch;
   registry_->serve(dispatch);
   accounts_->serve(dispatch);
+  read_leases_->serve(dispatch);
   dispatch.on(cache_roster_.name(), std::bind_front(&LateVerb::handle, &cache_roster_));
   if (mirror_) mirror_->serve(dispatch);
   return dispatch;
@@ -220,6 +238,7 @@ void NodeBase::close_registry() {
   registry_.reset();
   plane_.reset();
   counters_.reset();
+  read_leases_.reset();
 }
 
 io::Task<void> NodeBase::close_search() {
@@ -250,6 +269,7 @@ Status NodeBase::status() {
   status.missing_blobs = maintenance_->scrubber().missing_blobs();
   status.scrubbed_bytes = maintenance_->scrubber().scrubbed_bytes();
   status.since_scrub = maintenance_->scrubber().time_since_scrub();
+  if (read_leases_) status.read_leases = read_leases_->statistics();
   add_status(status);
   if (auto view = catalog_->snapshot()) {
     if (auto totals = view->totals()) {

@@ -17,6 +17,7 @@
 #include "maintenance/stats/counters.h"
 #include "node/components.h"
 #include "node/node.h"
+#include "read_lease/service.h"
 #include "registry/service.h"
 #include "search/service.h"
 
@@ -77,11 +78,15 @@ class NodeBase : public Node {
   Result<void> check_no_restore();
   // Raises the format of the catalog to the newest of this version, and returns the answer for the operator.
   io::Task<Result<std::string>> raise_format();
+  // Attaches read leases to the catalog if the metadata store is remote. No commit that clients can observe may precede
+  // it. The arguments are those of open_registry().
+  Result<void> open_read_leases(const std::string& id, const std::string& boot,
+                                const std::optional<registry::ClusterDependencies>& cluster);
   // Creates the pull counters, the registry on plane_, the accounts and the mirror. `boot` identifies this run of node
   // `id`.
   void open_registry(const std::string& id, const std::string& boot,
                      std::optional<registry::ClusterDependencies> cluster);
-  // Returns the handlers of the peer verbs of the registry, the accounts and the mirror.
+  // Returns the handlers of the peer verbs of the registry, the accounts, the read leases and the mirror.
   cluster::PeerDispatch peer_verbs();
   // Lets the mirror, if there is one, accept requests. Call it on the executor.
   void start_mirror();
@@ -97,6 +102,7 @@ class NodeBase : public Node {
   catalog::View view_;
   // These depend on the subclass's stores, so its stop() must destroy them first.
   std::unique_ptr<catalog::Catalog> catalog_;
+  std::unique_ptr<read_lease::Service> read_leases_;  // Null on a single node.
   std::unique_ptr<maintenance::Counters> counters_;
   catalog::RecentPulls recent_pulls_;
   std::unique_ptr<registry::BlobPlane> plane_;

@@ -18,6 +18,22 @@ BlobHead make_blob_head(const oci::Digest& digest, const catalog::BlobState& sta
   return {.digest = digest, .size = state.size, .media_type = state.media_type, .stale = stale};
 }
 
+struct FoundBlob {
+  catalog::BlobState state;
+  catalog::Revision revision = 0;
+  bool stale = false;
+};
+
+io::Task<Result<FoundBlob>> find_blob(ConsistentReader& reader, const oci::RepositoryName& repository,
+                                      const oci::Digest& digest, Freshness freshness) {
+  return reader.read(repository.text(), freshness, [&repository, &digest](ReadView& view) -> Result<FoundBlob> {
+    HANSA_TRY(auto state, view.snapshot.blob(repository, digest));
+    if (!state) return not_found_error(view, repository, no_blob(repository, digest));
+    return FoundBlob{
+        .state = *std::move(state), .revision = view.snapshot.revision(), .stale = view.outage.has_value()};
+  });
+}
+
 // Returns a pointer to `reader` that also keeps `handle` alive.
 std::shared_ptr<blob::BlobReader> attach_handle(std::shared_ptr<blob::BlobReader> reader,
                                                 std::shared_ptr<const void> handle) {
@@ -33,18 +49,14 @@ std::shared_ptr<blob::BlobReader> attach_handle(std::shared_ptr<blob::BlobReader
 
 io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryName repository, oci::Digest digest) {
   HANSA_CO_CHECK(require(who, auth::Action::read, repository));
-  std::optional<catalog::BlobState> state;
-  bool stale = false;
-  {
-    HANSA_CO_TRY(auto view, co_await deps_.reader.fresh_or_stale());
-    HANSA_CO_TRY(state, view.snapshot.blob(repository, digest));
-    if (!state) co_return not_found_error(view, repository, no_blob(repository, digest));
-    stale = view.outage.has_value();
-  }
+  const bool may_push = who.may_push(repository);
+  // A renewal depends on the GC clock, which a lease does not keep current.
+  const Freshness freshness = may_push ? Freshness::barrier_or_stale : Freshness::lease;
+  HANSA_CO_TRY(const FoundBlob found, co_await find_blob(deps_.reader, repository, digest, freshness));
+  const bool stale = found.stale;
   // A pushing client skips the upload after a 200. The data must therefore exist, and the blob needs a new grace period
   // (H6). An anonymous client may be pushing too, because some clients send credentials only when challenged. The check
   // is skipped for them if it could fetch the data from a peer, which should not happen for every HEAD.
-  const bool may_push = who.may_push(repository);
   if (!stale && (may_push || (traits_.availability_is_local && who.identity().anonymous()))) {
     HANSA_CO_TRY(const bool available, co_await deps_.plane.is_available(repository, digest));
     if (!available) {
@@ -57,11 +69,11 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
     catalog::Planner plan = [repository, digest](const catalog::Planning& planning) {
       return plan_renew_blob(planning, repository, digest);
     };
-    auto renewed = co_await deps_.catalog.submit(std::move(plan));
+    auto renewed = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::light, repository.text());
     if (!renewed && renewed.error().code == ErrorCode::not_found) co_return no_blob(repository, digest);
     if (!renewed) co_return renewed.error();
   }
-  co_return make_blob_head(digest, *state, stale);
+  co_return make_blob_head(digest, found.state, stale);
 }
 
 BlobRedirect BlobService::to_client(PlaneRedirect redirect, const oci::RepositoryName& repository,
@@ -89,16 +101,15 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
     state = lookups_.find(barrier, repository, digest);
   }
   if (!state) {
-    HANSA_CO_TRY(auto view, co_await deps_.reader.fresh_or_stale());
-    HANSA_CO_TRY(auto found, view.snapshot.blob(repository, digest));
-    if (!found) co_return not_found_error(view, repository, no_blob(repository, digest));
-    state = std::make_shared<const catalog::BlobState>(*std::move(found));
-    stale = view.outage.has_value();
-    if (caches_lookups()) lookups_.put({}, view.snapshot.revision(), repository, digest, state);
+    HANSA_CO_TRY(FoundBlob found, co_await find_blob(deps_.reader, repository, digest, Freshness::lease));
+    state = std::make_shared<const catalog::BlobState>(std::move(found.state));
+    stale = found.stale;
+    if (caches_lookups()) lookups_.put({}, found.revision, repository, digest, state);
     // During an outage a redirect is useless, because its target is likely to be affected too. A client with a ticket
     // has already been redirected once.
     if (traits_.redirects && !stale && pull.may_redirect && pull.ticket.empty() && pull_hook() == nullptr) {
-      HANSA_CO_TRY(auto target, co_await deps_.plane.redirect(std::move(view.snapshot), wanted(), pull));
+      HANSA_CO_TRY(auto snapshot, deps_.catalog.snapshot());
+      HANSA_CO_TRY(auto target, co_await deps_.plane.redirect(std::move(snapshot), wanted(), pull));
       if (target) {
         co_return BlobContent{make_blob_head(digest, *state, false), nullptr,
                               to_client(*std::move(target), repository, digest)};
@@ -110,7 +121,7 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   }
   if (PullHook* hook = pull_hook()) {
     ManifestRead read{.who = std::move(who), .repository = repository, .digest = digest};
-    HANSA_CO_CHECK(co_await hook->check(std::move(read)));
+    HANSA_CO_CHECK(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
   auto opened = co_await deps_.plane.open_range(wanted());
   if (!opened && opened.error().code == ErrorCode::not_found) {
@@ -145,16 +156,13 @@ io::Task<Result<void>> BlobService::remove(auth::Access who, oci::RepositoryName
 io::Task<Result<bool>> BlobService::mount(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                                           std::optional<oci::RepositoryName> from) {
   HANSA_CO_CHECK(require(who, auth::Action::create, repository));
-  std::vector<oci::RepositoryName> sources;
-  {
-    HANSA_CO_TRY(auto snapshot, co_await deps_.reader.fresh_snapshot());
-    if (from) {
-      HANSA_CO_TRY(const auto blob, snapshot.blob(*from, digest));
-      if (blob) sources.push_back(*from);
-    } else {
-      HANSA_CO_TRY(sources, snapshot.repositories_with_blob(digest, max_mount_candidates));
-    }
-  }
+  auto find_sources = [&](ReadView& view) -> Result<std::vector<oci::RepositoryName>> {
+    if (!from) return view.snapshot.repositories_with_blob(digest, max_mount_candidates);
+    HANSA_TRY(const auto blob, view.snapshot.blob(*from, digest));
+    return blob ? std::vector{*from} : std::vector<oci::RepositoryName>();
+  };
+  const std::string_view scope = from ? std::string_view(from->text()) : catalog::all_records;
+  HANSA_CO_TRY(auto sources, co_await deps_.reader.read(scope, Freshness::barrier, find_sources));
   std::erase_if(sources, [&](const auto& source) {
     return !require(who, auth::Action::read, source) || !deps_.plane.shares_store(source, repository);
   });

@@ -4,16 +4,21 @@
 
 namespace hansa::registry {
 
-io::Task<Result<catalog::Snapshot>> ConsistentReader::fresh_snapshot() {
-  HANSA_CO_CHECK(co_await catalog_.barrier());
-  co_return catalog_.snapshot();
+bool needs_barrier(const meta::BarrierResult& begun, const Error& error) {
+  return catalog::is_leased(begun) && error.code == ErrorCode::not_found && error.subject != Subject::manifest;
 }
 
-io::Task<Result<ReadView>> ConsistentReader::fresh_or_stale() {
-  auto fresh = co_await fresh_snapshot();
-  if (fresh) co_return ReadView{.snapshot = *std::move(fresh), .outage = std::nullopt};
-  if (!is_outage(fresh.error())) co_return std::move(fresh).error();
-  co_return stale_view(std::move(fresh).error());
+Result<ReadView> ConsistentReader::view_after(const Result<meta::BarrierResult>& begun, Freshness freshness) {
+  auto fresh = begun ? catalog_.snapshot() : Result<catalog::Snapshot>(begun.error());
+  if (fresh) return ReadView{.snapshot = *std::move(fresh), .outage = std::nullopt};
+  if (freshness == Freshness::barrier || !is_outage(fresh.error())) return std::move(fresh).error();
+  return stale_view(std::move(fresh).error());
+}
+
+io::Task<Result<void>> ConsistentReader::once_stable(io::Task<Result<void>> check) {
+  auto verdict = co_await std::move(check);
+  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  co_return verdict;
 }
 
 bool ConsistentReader::is_outage(const Error& error) const {
@@ -28,9 +33,9 @@ Result<ReadView> ConsistentReader::stale_view(Error outage) {
 }
 
 io::Task<Error> ConsistentReader::fresh_not_found_error(oci::RepositoryName repository, Error object_error) {
-  auto snapshot = co_await fresh_snapshot();
-  if (!snapshot) co_return std::move(snapshot).error();
-  co_return not_found_error(*snapshot, repository, std::move(object_error));
+  auto query = [&](ReadView& view) -> Result<void> { return not_found_error(view, repository, object_error); };
+  auto refused = co_await read(repository.text(), Freshness::barrier, query);
+  co_return std::move(refused).error();
 }
 
 Error not_found_error(catalog::Snapshot& snapshot, const oci::RepositoryName& repository, Error object_error) {
@@ -54,6 +59,13 @@ Error no_repository(const oci::RepositoryName& repository) {
 Error no_manifest(const oci::RepositoryName& repository, const oci::Reference& reference) {
   return make_error(ErrorCode::not_found, Subject::manifest,
                     "the repository " + repository.text() + " has no manifest " + oci::to_string(reference));
+}
+
+Result<catalog::ManifestState> require_manifest(ReadView& view, const oci::RepositoryName& repository,
+                                                const oci::Reference& reference) {
+  HANSA_TRY(auto state, resolve_manifest(view.snapshot, repository, reference));
+  if (!state) return not_found_error(view, repository, no_manifest(repository, reference));
+  return *std::move(state);
 }
 
 Result<std::optional<catalog::ManifestState>> resolve_manifest(catalog::Snapshot& snapshot,

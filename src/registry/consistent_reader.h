@@ -1,7 +1,7 @@
 // ConsistentReader provides the catalog snapshots from which requests are answered.
 //
-// A snapshot is normally taken after a barrier, so it contains every commit that was acknowledged before the request
-// arrived (H9). While the metadata store is unreachable, a cluster member may read its local view instead, for a
+// A snapshot is normally taken after a barrier or under a read lease, so it contains every commit that was acknowledged
+// before the request arrived (H9). While the metadata store is unreachable, a cluster member may read its local view instead, for a
 // limited time (P6, H10). Such a stale view may be used to serve an object, but never to report that an object does not
 // exist. See docs/design/metadata.md.
 //
@@ -9,7 +9,11 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <optional>
+#include <string_view>
+#include <type_traits>
+#include <utility>
 
 #include "catalog/catalog.h"
 #include "registry/registry.h"
@@ -22,6 +26,17 @@ struct ReadView {
   std::optional<Error> outage;  // The error that prevented a barrier. Set if and only if the snapshot is stale.
 };
 
+// What a read requires before it takes a snapshot.
+enum class Freshness : std::uint8_t {
+  barrier,
+  barrier_or_stale,  // During an outage, the read uses ConsistentReader::stale_view().
+  lease,             // Like barrier_or_stale, but a read lease replaces the barrier. The scope must be a repository.
+};
+
+// Returns true if `error` may not be reported from a read that began as `begun`. The upload of a new blob does not wait
+// for the holders of leases, so only a barrier proves that a blob or a repository is absent.
+bool needs_barrier(const meta::BarrierResult& begun, const Error& error);
+
 class ConsistentReader {
  public:
   // `max_staleness` limits stale reads to that time after the last successful barrier. It is nullopt if the metadata
@@ -29,11 +44,31 @@ class ConsistentReader {
   ConsistentReader(catalog::Catalog& catalog, std::optional<io::Duration> max_staleness)
       : catalog_(catalog), max_staleness_(max_staleness) {}
 
-  // Passes a barrier and returns a snapshot.
-  io::Task<Result<catalog::Snapshot>> fresh_snapshot();
+  // Calls `query` with a ReadView and returns its Result once the changes of `scope` (catalog/read_leases.h) in that
+  // view are stable. `query` may be called twice.
+  template <class Query>
+  auto read(std::string_view scope, Freshness freshness, Query query)
+      -> io::Task<std::invoke_result_t<Query&, ReadView&>> {
+    while (true) {
+      const auto begun = co_await (freshness == Freshness::lease ? catalog_.begin_read(scope) : catalog_.barrier());
+      std::optional<std::invoke_result_t<Query&, ReadView&>> result;
+      catalog::Revision revision = 0;  // Stays 0 for a stale view, which promises no order.
+      {
+        HANSA_CO_TRY(ReadView view, view_after(begun, freshness));
+        if (!view.outage) revision = view.snapshot.revision();
+        result.emplace(query(view));
+      }
+      if (!*result && begun && needs_barrier(*begun, result->error())) {
+        freshness = Freshness::barrier_or_stale;
+        continue;
+      }
+      if (!catalog_.is_stable(scope, revision)) HANSA_CO_CHECK(co_await catalog_.await_stable(scope, revision));
+      co_return *std::move(result);
+    }
+  }
 
-  // Like fresh_snapshot(), but falls back to stale_view() during an outage.
-  io::Task<Result<ReadView>> fresh_or_stale();
+  // Runs a check that may read any record, and returns its verdict once those records are stable.
+  io::Task<Result<void>> once_stable(io::Task<Result<void>> check);
 
   bool is_remote() const { return max_staleness_.has_value(); }
 
@@ -51,6 +86,8 @@ class ConsistentReader {
   std::uint64_t stale_reads() const { return stale_reads_; }
 
  private:
+  Result<ReadView> view_after(const Result<meta::BarrierResult>& begun, Freshness freshness);
+
   catalog::Catalog& catalog_;
   const std::optional<io::Duration> max_staleness_;
   std::atomic<std::uint64_t> stale_reads_ = 0;
@@ -71,5 +108,8 @@ Error no_manifest(const oci::RepositoryName& repository, const oci::Reference& r
 Result<std::optional<catalog::ManifestState>> resolve_manifest(catalog::Snapshot& snapshot,
                                                                const oci::RepositoryName& repository,
                                                                const oci::Reference& reference);
+// Does the same, but fails with not_found_error() instead.
+Result<catalog::ManifestState> require_manifest(ReadView& view, const oci::RepositoryName& repository,
+                                                const oci::Reference& reference);
 
 }  // namespace hansa::registry

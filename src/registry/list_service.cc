@@ -34,19 +34,20 @@ io::Task<Result<ListService::TagList>> ListService::read_tags(oci::RepositoryNam
   TagList out;
   NameList& list = out.list;
   std::string after = page.after;
-  while (true) {
-    // On a single node nothing else in this loop suspends, so other requests would have to wait.
-    if (!list.names.empty()) co_await io::yield();
-    HANSA_CO_TRY(auto view, co_await reader_.fresh_or_stale());
+  auto read_batch = [&](ReadView& view) -> Result<catalog::NamePage> {
     list.stale = list.stale || view.outage;
     if (list.names.empty()) {
       out.revision = view.snapshot.revision();
-      HANSA_CO_TRY(const auto state, view.snapshot.repository_state(repository));
-      if (!state || !state->populated()) co_return not_found_error(view, repository, no_repository(repository));
+      HANSA_TRY(const auto state, view.snapshot.repository_state(repository));
+      if (!state || !state->populated()) return not_found_error(view, repository, no_repository(repository));
     }
-    if (limit == 0) co_return out;
-    const std::size_t batch_size = std::min(max_page, limit - list.names.size());
-    HANSA_CO_TRY(auto found, view.snapshot.list_tags(repository, after, batch_size));
+    if (limit == 0) return catalog::NamePage();
+    return view.snapshot.list_tags(repository, after, std::min(max_page, limit - list.names.size()));
+  };
+  while (true) {
+    // On a single node nothing else in this loop suspends, so other requests would have to wait.
+    if (!list.names.empty()) co_await io::yield();
+    HANSA_CO_TRY(auto found, co_await reader_.read(repository.text(), Freshness::lease, read_batch));
     std::ranges::move(found.names, std::back_inserter(list.names));
     list.more = found.more;
     if (!found.more || list.names.size() >= limit) co_return out;
@@ -65,15 +66,13 @@ io::Task<Result<NameList>> ListService::repositories(auth::Access who, Page page
   const auto readable = [&who](const oci::RepositoryName& name) {
     return who.is_admin() || who.may(auth::Action::read, name);
   };
+  auto read_batch = [&](ReadView& view) {
+    list.stale = list.stale || view.outage;
+    // The size is 0 if the page is full and the scan continues only to find out whether more names follow.
+    return view.snapshot.list_repositories(after, std::min(max_page, limit - list.names.size()), readable);
+  };
   while (limit > 0) {
-    catalog::RepositoryPage found;
-    {
-      HANSA_CO_TRY(auto view, co_await reader_.fresh_or_stale());
-      list.stale = list.stale || view.outage;
-      // The size is 0 if the page is full and the scan continues only to find out whether more names follow.
-      const std::size_t batch_size = std::min(max_page, limit - list.names.size());
-      HANSA_CO_TRY(found, view.snapshot.list_repositories(after, batch_size, readable));
-    }
+    HANSA_CO_TRY(auto found, co_await reader_.read(catalog::all_records, Freshness::barrier_or_stale, read_batch));
     std::ranges::move(found.names, std::back_inserter(list.names));
     list.more = found.more;
     const bool done = !found.more || list.names.size() >= limit;
@@ -99,9 +98,11 @@ io::Task<Result<ReferrerList>> ListService::referrers(auth::Access who, oci::Rep
     HANSA_CO_TRY(auto snapshot, catalog_.snapshot());
     HANSA_CO_TRY(found, snapshot.list_referrers(repository, subject, types, after, limit, max_annotation_bytes));
   } else {
-    HANSA_CO_TRY(auto view, co_await reader_.fresh_or_stale());
-    list.stale = view.outage.has_value();
-    HANSA_CO_TRY(found, view.snapshot.list_referrers(repository, subject, types, after, limit, max_annotation_bytes));
+    auto query = [&](ReadView& view) {
+      list.stale = view.outage.has_value();
+      return view.snapshot.list_referrers(repository, subject, types, after, limit, max_annotation_bytes);
+    };
+    HANSA_CO_TRY(found, co_await reader_.read(repository.text(), Freshness::lease, query));
   }
   list.more = found.more;
   std::size_t bytes = 0;

@@ -1,6 +1,7 @@
 // LookupCache shares the result of a catalog lookup among requests that would read the same result. When many clients
 // pull one tag, only the first request reads the catalog. Reads stay linearizable, because an entry is reused only
-// - by requests whose barriers completed in the same batch (see meta::BarrierResult), or
+// - by requests whose barriers completed in the same batch (see meta::BarrierResult),
+// - under a read lease, until the repository changes (see catalog::leased_round), or
 // - on a single node, until the repository changes (see catalog::Changes).
 //
 // An entry maps a repository and a `Key`, such as a reference or the start of a page of tags, to a `State`. `Key` must
@@ -49,7 +50,7 @@ class LookupCache {
     return same_batch || unchanged ? entry.state : nullptr;
   }
 
-  // Caches a state that was read from a snapshot at `revision`, taken after `barrier`.
+  // Caches a state that was read from a snapshot at `revision`, taken after `barrier`. The state must be stable.
   void put(const meta::BarrierResult& barrier, meta::Revision revision, const oci::RepositoryName& repository,
            const Key& key, StatePtr state) {
     if (changes_ == nullptr && barrier.round == 0) return;

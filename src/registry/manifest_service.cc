@@ -63,35 +63,53 @@ void set_permission_checks(catalog::ManifestPut& put, const auth::Access& who) {
 }  // namespace
 
 io::Task<Result<ManifestService::FoundManifest>> ManifestService::find(auth::Access who, oci::RepositoryName repository,
-                                                                       oci::Reference reference) {
+                                                                       oci::Reference reference, Freshness freshness) {
   HANSA_CO_CHECK(require(who, auth::Action::read, repository));
-  Result<meta::BarrierResult> barrier = meta::BarrierResult{};
+  Result<meta::BarrierResult> begun = meta::BarrierResult{};
   if (const auto& passed = who.barrier()) {
-    barrier = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
+    begun = meta::BarrierResult{.revision = passed->revision, .round = passed->round};
   } else {
-    barrier = co_await deps_.catalog.barrier();
+    begun = co_await (freshness == Freshness::lease ? deps_.catalog.begin_read(repository.text())
+                                                    : deps_.catalog.barrier());
   }
-  if (barrier) {
-    if (auto cached = lookups_.find(*barrier, repository, reference))
-      co_return FoundManifest{.state = std::move(cached)};
+  if (begun) {
+    if (auto cached = lookups_.find(*begun, repository, reference)) co_return FoundManifest{.state = std::move(cached)};
   }
-  auto fresh = barrier ? deps_.catalog.snapshot() : Result<catalog::Snapshot>(barrier.error());
-  if (!fresh && deps_.reader.is_outage(fresh.error())) {
-    if (deps_.peer_lookup != nullptr) {
-      HANSA_CO_TRY(auto from_peer, co_await deps_.peer_lookup->find(repository, reference));
-      if (from_peer) co_return FoundManifest{.state = share_state(*std::move(from_peer)), .renewable = false};
-    }
-    HANSA_CO_TRY(auto view, deps_.reader.stale_view(std::move(fresh).error()));
-    HANSA_CO_TRY(auto state, resolve_manifest(view.snapshot, repository, reference));
-    if (!state) co_return not_found_error(view, repository, no_manifest(repository, reference));
-    co_return FoundManifest{.state = share_state(*std::move(state)), .renewable = false, .stale = true};
+  Result<catalog::ManifestState> state = catalog::ManifestState{};
+  catalog::Revision revision = 0;
+  {
+    auto fresh = begun ? deps_.catalog.snapshot() : Result<catalog::Snapshot>(begun.error());
+    if (!fresh && !deps_.reader.is_outage(fresh.error())) co_return std::move(fresh).error();
+    if (!fresh) co_return co_await find_during_outage(repository, reference, std::move(fresh).error());
+    ReadView view{.snapshot = *std::move(fresh), .outage = std::nullopt};
+    revision = view.snapshot.revision();
+    state = require_manifest(view, repository, reference);
   }
-  if (!fresh) co_return std::move(fresh).error();
-  HANSA_CO_TRY(auto state, resolve_manifest(*fresh, repository, reference));
-  if (!state) co_return not_found_error(*fresh, repository, no_manifest(repository, reference));
+  if (!state && needs_barrier(*begun, state.error())) {
+    co_return co_await find(std::move(who), std::move(repository), std::move(reference), Freshness::barrier_or_stale);
+  }
+  HANSA_CO_CHECK(co_await deps_.catalog.await_stable(repository.text(), revision));
+  if (!state) co_return std::move(state).error();
   FoundManifest found{.state = share_state(*std::move(state))};
-  lookups_.put(*barrier, fresh->revision(), repository, reference, found.state);
+  lookups_.put(*begun, revision, repository, reference, found.state);
   co_return found;
+}
+
+io::Task<Result<ManifestService::FoundManifest>> ManifestService::find_during_outage(
+    const oci::RepositoryName& repository, const oci::Reference& reference, Error outage) {
+  if (deps_.peer_lookup != nullptr) {
+    HANSA_CO_TRY(auto from_peer, co_await deps_.peer_lookup->find(repository, reference));
+    if (from_peer) co_return FoundManifest{.state = share_state(*std::move(from_peer)), .renewable = false};
+  }
+  HANSA_CO_TRY(auto view, deps_.reader.stale_view(std::move(outage)));
+  HANSA_CO_TRY(auto state, require_manifest(view, repository, reference));
+  co_return FoundManifest{.state = share_state(std::move(state)), .renewable = false, .stale = true};
+}
+
+io::Task<Result<Amendment>> ManifestService::stable_refusal(io::Task<Result<Amendment>> hook) {
+  auto amendment = co_await std::move(hook);
+  if (!amendment) HANSA_CO_CHECK(co_await deps_.catalog.await_stable());
+  co_return amendment;
 }
 
 PullHook* ManifestService::pull_hook(const oci::RepositoryName& repository) const {
@@ -100,15 +118,18 @@ PullHook* ManifestService::pull_hook(const oci::RepositoryName& repository) cons
 
 io::Task<Result<ManifestHead>> ManifestService::head(auth::Access who, oci::RepositoryName repository,
                                                      oci::Reference reference) {
-  HANSA_CO_TRY(const auto found, co_await find(who, repository, reference));
   // A tag protects its manifest, and the manifest gets a new grace period when the tag is removed.
   const bool tagged = std::holds_alternative<oci::Tag>(reference);
-  if (found.renewable && !tagged && who.may_push(repository)) {
+  const bool renews = !tagged && who.may_push(repository);
+  // A renewal depends on the GC clock, which a lease does not keep current.
+  const Freshness freshness = renews ? Freshness::barrier_or_stale : Freshness::lease;
+  HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, freshness));
+  if (found.renewable && renews) {
     // The client may reference the manifest in its next push, so it must not be collected until then (H6).
     catalog::Planner plan = [repository, digest = found.state->digest](const catalog::Planning& planning) {
       return plan_renew_manifest(planning, repository, digest);
     };
-    auto renewed = co_await deps_.catalog.submit(std::move(plan));
+    auto renewed = co_await deps_.catalog.submit(std::move(plan), catalog::Weight::light, repository.text());
     if (!renewed && renewed.error().code == ErrorCode::not_found) co_return no_manifest(repository, reference);
     if (!renewed) co_return renewed.error();
   } else if (!tagged && deps_.recent_pulls != nullptr) {
@@ -122,10 +143,10 @@ io::Task<Result<ManifestContent>> ManifestService::get(auth::Access who, oci::Re
                                                        oci::Reference reference) {
   std::string client = quota_key(who.identity().user, who.client());
   PullHook* const hook = pull_hook(repository);
-  HANSA_CO_TRY(const auto found, co_await find(who, repository, reference));
+  HANSA_CO_TRY(const auto found, co_await find(who, repository, reference, Freshness::lease));
   if (hook != nullptr) {
     ManifestRead read{.who = std::move(who), .repository = repository, .digest = found.state->digest};
-    HANSA_CO_CHECK(co_await hook->check(std::move(read)));
+    HANSA_CO_CHECK(co_await deps_.reader.once_stable(hook->check(std::move(read))));
   }
   if (deps_.recent_pulls != nullptr && std::holds_alternative<oci::Digest>(reference)) {
     deps_.recent_pulls->note(repository, found.state->digest);
@@ -160,7 +181,7 @@ io::Task<Result<ManifestPushed>> ManifestService::put(auth::Access who, oci::Rep
   if (deps_.hooks != nullptr) {
     ManifestWrite write{
         .who = who, .repository = repository, .digest = digest, .tags = tags, .manifest = manifest, .body = body};
-    HANSA_CO_TRY(amendment, co_await deps_.hooks->before_push(std::move(write)));
+    HANSA_CO_TRY(amendment, co_await stable_refusal(deps_.hooks->before_push(std::move(write))));
   }
   HANSA_CO_TRY(auto stored, co_await deps_.plane.put(repository, digest, *body));
 
@@ -205,7 +226,7 @@ io::Task<Result<void>> ManifestService::remove(auth::Access who, oci::Repository
   };
   if (deps_.hooks != nullptr) {
     ManifestDeletion deletion{.who = who, .repository = repository, .reference = reference};
-    HANSA_CO_TRY(auto amendment, co_await deps_.hooks->before_deletion(std::move(deletion)));
+    HANSA_CO_TRY(auto amendment, co_await stable_refusal(deps_.hooks->before_deletion(std::move(deletion))));
     plan = amended(std::move(plan), std::move(amendment));
   }
   auto done = co_await deps_.deleter.submit(repository, std::move(plan));

@@ -38,11 +38,16 @@ class ManifestService {
  private:
   struct FoundManifest {
     std::shared_ptr<const catalog::ManifestState> state;  // Never null.
-    bool renewable = true;  // This node passed a barrier itself, so it can also commit a renewal.
+    bool renewable = true;  // This node has a current view itself, so it can also commit a renewal.
     bool stale = false;
   };
   // Checks the read permission and resolves the reference. During an outage it asks the peers, then the stale view.
-  io::Task<Result<FoundManifest>> find(auth::Access who, oci::RepositoryName repository, oci::Reference reference);
+  io::Task<Result<FoundManifest>> find(auth::Access who, oci::RepositoryName repository, oci::Reference reference,
+                                       Freshness freshness);
+  io::Task<Result<FoundManifest>> find_during_outage(const oci::RepositoryName& repository,
+                                                     const oci::Reference& reference, Error outage);
+  // Runs a hook, and delays a refusal until what the hook has read is stable. An approval leads to a commit.
+  io::Task<Result<Amendment>> stable_refusal(io::Task<Result<Amendment>> hook);
   PullHook* pull_hook(const oci::RepositoryName& repository) const;  // Returns null if none applies.
 
   const Dependencies deps_;

@@ -77,11 +77,9 @@ io::Task<Result<io::PeerResponse>> PeerManifestLookup::on_find(io::PeerRequest r
   }
   HANSA_CO_TRY(const auto repository, oci::RepositoryName::parse(json["repository"].get<std::string>()));
   HANSA_CO_TRY(const auto reference, oci::parse_reference(json["reference"].get<std::string>()));
-  HANSA_CO_TRY(auto snapshot, co_await reader_.fresh_snapshot());
-  HANSA_CO_TRY(const auto state, resolve_manifest(snapshot, repository, reference));
-  if (!state) co_return not_found_error(snapshot, repository, no_manifest(repository, reference));
-  const nlohmann::json found = {
-      {"digest", state->digest.text()}, {"mediaType", state->media_type}, {"size", state->size}};
+  auto query = [&](ReadView& view) { return require_manifest(view, repository, reference); };
+  HANSA_CO_TRY(const auto state, co_await reader_.read(repository.text(), Freshness::barrier, query));
+  const nlohmann::json found = {{"digest", state.digest.text()}, {"mediaType", state.media_type}, {"size", state.size}};
   co_return io::PeerResponse{.result = found.dump(), .body = nullptr};
 }
 

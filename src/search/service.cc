@@ -23,6 +23,7 @@ struct Shared {
   QueryPool pool;
   ReadSetCache read_sets;
   Logger& log;
+  catalog::Catalog& catalog;
   catalog::Catalog* scans;  // Null if scanning is off.
   scan::ReportReader reports;
 };
@@ -119,6 +120,8 @@ class IndexSession final : public Session {
       return {};
     };
     auto done = co_await shared_.pool.run_query(std::move(query));
+    // The index may have advanced since the session began, but it is never ahead of the view.
+    if (current_) HANSA_CO_CHECK(co_await shared_.catalog.await_stable());
     if (!done) co_return for_client(std::move(done).error());
     co_return answer;
   }
@@ -157,6 +160,7 @@ class IndexService final : public Service {
                 .pool = {ports.clock, options.own_threads, options.on_query_thread},
                 .read_sets = {},
                 .log = ports.log,
+                .catalog = ports.catalog,
                 .scans = options.scans ? &ports.catalog : nullptr,
                 .reports = scan::ReportReader(ports.plane)},
         indexer_(ports, shared_.index, options) {}
@@ -169,13 +173,13 @@ class IndexService final : public Service {
   io::Task<Result<void>> compute(std::function<void()> work) override { return shared_.pool.run(std::move(work)); }
 
   io::Task<Result<std::unique_ptr<Session>>> open(auth::Access access) override {
-    meta::Revision newest_commit = 0;
     bool stale = false;
-    {
-      HANSA_CO_TRY(auto view, co_await reader_.fresh_or_stale());
-      HANSA_CO_TRY(newest_commit, view.snapshot.mod_of(meta::head_key));
+    auto read_head = [&stale](registry::ReadView& view) {
       stale = view.outage.has_value();
-    }
+      return view.snapshot.mod_of(meta::head_key);
+    };
+    HANSA_CO_TRY(const meta::Revision newest_commit,
+                 co_await reader_.read(catalog::all_records, registry::Freshness::barrier_or_stale, read_head));
     HANSA_CO_TRY(const bool indexed, co_await indexer_.await(newest_commit));
     if (!indexed) ++late_sessions_;
     Caller caller{.access = std::move(access), .marks = {}};

@@ -175,6 +175,7 @@ void BucketConnection::configure(node::Ports& ports, node::Options& options) {
   node::ClusterOptions& cluster = options.cluster.emplace(node::ClusterOptions());
   cluster.cluster = descriptor_.cluster;
   cluster.max_staleness = config_.cluster.max_staleness;
+  cluster.read_lease.span = config_.cluster.read_lease;
   if (const auto& etcd = config_.cluster.etcd) {
     ports.channels = etcd_->channels();
     cluster.endpoints = external_endpoints(*etcd, 0);

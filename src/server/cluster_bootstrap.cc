@@ -234,6 +234,7 @@ node::ClusterOptions ClusterBootstrap::options() const {
   out.secret = secret_;
   out.rules = rules_;
   out.max_staleness = config_.cluster.max_staleness;
+  out.read_lease.span = config_.cluster.read_lease;
   out.route = config_.cluster.route;
   out.backfill_rate = config_.cluster.backfill_rate;
   out.backfill_concurrency = config_.cluster.backfill_concurrency;

@@ -1,8 +1,24 @@
 #include "server/node_numbers.h"
 
 #include <algorithm>
+#include <chrono>
+
+#include "read_lease/settings.h"
 
 namespace hansa::server {
+namespace {
+
+metrics::ReadLeaseNumbers read_lease_numbers(const read_lease::Statistics& leases) {
+  return {.held = leases.held,
+          .readers = leases.readers,
+          .reads = leases.reads,
+          .waits = leases.waits,
+          .wait_seconds = std::chrono::duration<double>(leases.waited).count(),
+          .expired_waits = leases.expired_waits,
+          .revocations = leases.revocations};
+}
+
+}  // namespace
 
 metrics::NodeNumbers node_numbers(node::Node& node) {
   const node::Status status = node.status();
@@ -43,6 +59,7 @@ metrics::NodeNumbers node_numbers(node::Node& node) {
                                             .view_differences = status.view_differences,
                                             .size = store.db_size};
   }
+  if (status.read_leases) out.read_leases = read_lease_numbers(*status.read_leases);
   if (const auto& bucket = status.bucket) {
     out.bucket = metrics::BucketNumbers{.requests = {},
                                         .downloaded_bytes = bucket->downloaded_bytes,

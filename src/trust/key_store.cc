@@ -14,7 +14,9 @@ KeyStore::Keys KeyStore::list() {
     HANSA_TRY(auto view, catalog_.snapshot());
     return read_keys(view);
   };
-  co_return co_await io::blocking(io::Pool::metadata, std::move(read));
+  auto keys = co_await io::blocking(io::Pool::metadata, std::move(read));
+  HANSA_CO_CHECK(co_await catalog_.await_stable());
+  co_return keys;
 }
 
 KeyStore::Keys KeyStore::add(Store store, std::string content, std::string name, Actor actor) {

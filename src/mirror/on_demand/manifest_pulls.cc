@@ -116,6 +116,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::incomplete(const Pull& pull, const
     HANSA_CO_TRY(auto view, context_.ports.catalog.snapshot());
     HANSA_CO_TRY(found, catalog::incomplete_manifest(view, pull.route.local, digest));
   }
+  HANSA_CO_CHECK(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
   if (!found) co_return registry::no_manifest(pull.route.local, digest);
   const registry::Hooks* hooks = context_.ports.hooks;
   if (pull.with_body && hooks != nullptr && hooks->pull_hook(pull.route.local) != nullptr) {
@@ -165,6 +166,7 @@ io::Task<ManifestPulls::Found> ManifestPulls::local_by_tag(const Pull& pull, con
       found = co_await stored(pull, guess.name);
     }
     HANSA_CO_TRY(LocalTag now, current_tag(context_, pull.route, tag));
+    if (hidden) HANSA_CO_CHECK(co_await context_.ports.catalog.await_stable(pull.route.local.text()));
     if (now.state.pending) {
       found = co_await incomplete(pull, *now.state.digest, &now.name);
       if (!is_absent(found)) co_return found;

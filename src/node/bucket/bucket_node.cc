@@ -130,10 +130,12 @@ io::Task<Result<void>> BucketNode::open() {
   co_await open_storage();
   std::optional<registry::ClusterDependencies> cluster;
   if (group_) cluster.emplace(group_->registry_parts());
+  HANSA_CO_CHECK(open_read_leases(bucket_options().node, bucket_options().node, cluster));
   open_registry(bucket_options().node, bucket_options().node, std::move(cluster));
   start_mirror();
   set_activity("registering with the cluster");
   if (group_) HANSA_CO_CHECK(co_await group_->join(*registry_, peer_verbs(), scope_));
+  read_leases_->start();
   HANSA_CO_CHECK(check_no_restore());  // A restore may have begun before this node registered.
   HANSA_CO_CHECK(co_await adoption::adopt_at_start(adoption_ports()));
   create_maintenance();
@@ -147,6 +149,7 @@ io::Task<Result<void>> BucketNode::open() {
 
 io::Task<void> BucketNode::stop() {
   const bool started = running_.exchange(false);
+  if (read_leases_) co_await read_leases_->stop();
   if (group_) group_->stop_serving();
   if (group_ && !started) co_await group_->await_requests();
   co_await end_work();

@@ -23,6 +23,7 @@ class BucketNode final : public NodeBase {
   io::Task<Result<void>> open() override;
   void begin_shutdown() override {
     if (group_) group_->begin_shutdown();
+    if (read_leases_) read_leases_->begin_shutdown();
   }
   io::Task<void> stop() override;
   std::string secret() const override { return secret_; }
