@@ -244,7 +244,8 @@ Result<meta::CommitOutcome> Catalog::resolve_outcome(const meta::Commit& commit,
     HANSA_TRY(const auto value, now.get(key));
     return value != nullptr && written_by(value->value, commit.operation);
   };
-  const meta::CommitOutcome committed{meta::CommitStatus::committed, now.revision()};
+  HANSA_TRY(const Revision last_commit, now.mod_of(meta::head_key));
+  const meta::CommitOutcome committed{meta::CommitStatus::committed, last_commit};
   HANSA_TRY(const bool last, wrote(meta::head_key));
   if (last) return committed;
   std::vector<std::string_view> written;

@@ -25,7 +25,7 @@ constexpr io::Duration revocation_memory = std::chrono::minutes(10);  // After t
 io::Task<Result<meta::BarrierResult>> Holder::begin_read(std::string_view scope) {
   bool leased = may_answer();
   if (!leased && has_lease()) {
-    HANSA_CO_CHECK(co_await tracker_.applied().wait(lease_.floor(), max_wait_for_floor));
+    HANSA_CO_CHECK(co_await tracker_.verified().wait(lease_.floor(), max_wait_for_floor));
     leased = may_answer();
   }
   const Revision applied = tracker_.applied().value();
@@ -47,7 +47,8 @@ io::Task<Result<meta::BarrierResult>> Holder::renew() {
   HANSA_CO_TRY(const auto stored, view.get(reader_key(ports_.boot)));
   if (stored == nullptr) co_return passed;
   const auto record = catalog::decode_reader(stored->value);
-  if (record && !record->revoked) lease_.grant(renewal, record->span, view.revision(), stored->create);
+  HANSA_CO_TRY(const Revision last_commit, view.mod_of(meta::head_key));
+  if (record && !record->revoked) lease_.grant(renewal, record->span, last_commit, stored->create);
   co_return passed;
 }
 

@@ -27,7 +27,7 @@ class Lease {
   // Promises not to answer from a view older than `revision`, which must be committed.
   void raise_floor(Revision revision);
   Renewal begin_renewal(io::BootTime now) const;
-  // Extends the lease after the barrier has succeeded and a snapshot at `revision` has shown that the registration
+  // Extends the lease after the barrier has succeeded and a view up to `revision` has shown that the registration
   // created at `registration` is active. Has no effect if that registration was ended.
   void grant(const Renewal& renewal, io::Duration span, Revision revision, Revision registration);
   // Ends the lease, and refuses further ones for this registration.

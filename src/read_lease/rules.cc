@@ -1,7 +1,6 @@
 #include "read_lease/rules.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "base/mutant.h"
 
@@ -26,8 +25,8 @@ constexpr std::string_view repository_kinds[] = {"repo",  "manifest", "tag",    
 // reports neither without a barrier.
 constexpr std::string_view upload_kinds[] = {"link", "repo", "object"};
 
-constexpr io::Duration max_pause_after_revocation = std::chrono::minutes(5);
-constexpr unsigned max_pause_doublings = 12;
+// A node that cannot call its peers also revokes healthy readers, so the pause must stay short.
+constexpr unsigned max_pause_doublings = 4;
 
 template <class Kinds>
 bool is_among(const Kinds& kinds, std::string_view kind) {
@@ -69,7 +68,7 @@ HolderStep next_holder_step(const HolderState& state, io::Duration span, io::Dur
 }
 
 io::Duration pause_after_revocation(io::Duration span, unsigned revocations) {
-  return std::min(max_pause_after_revocation, span * (1 << std::min(revocations, max_pause_doublings)));
+  return span * (1 << std::min(revocations, max_pause_doublings));
 }
 
 }  // namespace hansa::read_lease

@@ -68,14 +68,12 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
     return mutant(Mutant::reader_skips_stability) || tracker_.is_stable(scope, revision);
   }
   io::Task<Result<void>> await_stable(std::string_view scope, Revision revision) override {
-    return stabilizer_.wait(scope, revision, Stabilizer::Route::through_one_reader);
+    return stabilizer_.await_snapshot(scope, revision);
   }
   bool affects_readers(const meta::Commit& commit) const override {
     return !mutant(Mutant::writer_skips_readers) && has_scoped_write(commit);
   }
-  io::Task<Result<void>> await_commit(Revision revision) override {
-    return stabilizer_.wait(catalog::all_records, revision, Stabilizer::Route::direct);
-  }
+  io::Task<Result<void>> await_commit(Revision revision) override { return stabilizer_.await_commit(revision); }
 
   io::Task<Result<io::PeerResponse>> handle(io::NodeId from, io::PeerRequest request) {
     HANSA_CO_TRY(const Revision revision, revision_in(request));

@@ -20,17 +20,27 @@ constexpr io::Duration idle_stabilizer_interval = std::chrono::hours(1);
 
 }  // namespace
 
-io::Task<Result<void>> Stabilizer::wait(std::string_view scope, Revision revision, Route route) {
+io::Task<Result<void>> Stabilizer::await_snapshot(std::string_view scope, Revision revision) {
+  return wait(tracker_.applied(), scope, revision, Route::through_one_reader);
+}
+
+io::Task<Result<void>> Stabilizer::await_commit(Revision revision) {
+  return wait(tracker_.verified(), catalog::all_records, revision, Route::direct);
+}
+
+// The tracker knows the readers and the changes up to `revision` once `position` has reached it.
+io::Task<Result<void>> Stabilizer::wait(Level& position, std::string_view scope, Revision revision, Route route) {
   // After this time no reader can have a lease from before the revision, even one that this node does not know.
   const io::MonotonicTime limit = ports_.clock.monotonic() + with_margin(catalog::max_read_lease);
-  while (!tracker_.is_stable(scope, revision) && ports_.clock.monotonic() < limit) {
-    if (tracker_.applied().value() >= revision) {
+  while (ports_.clock.monotonic() < limit) {
+    if (position.value() >= revision) {
+      if (tracker_.is_stable(scope, revision)) break;
       HANSA_CO_CHECK(co_await wait_for_readers(tracker_.last_change(scope, revision), route));
       continue;
     }
-    if (tracker_.applied().value() == 0) tracker_.catch_up();
-    HANSA_CO_TRY(const bool applied, co_await tracker_.applied().wait(revision, max_wait_for_feed));
-    if (!applied) tracker_.catch_up();
+    if (position.value() == 0) tracker_.catch_up();
+    HANSA_CO_TRY(const bool reached, co_await position.wait(revision, max_wait_for_feed));
+    if (!reached) tracker_.catch_up();
   }
   co_return Result<void>{};
 }

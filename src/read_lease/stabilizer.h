@@ -25,23 +25,24 @@ inline constexpr std::size_t max_readers_asked_by_all = 8;
 
 class Stabilizer {
  public:
-  enum class Route : std::uint8_t { direct, through_one_reader };
-
   Stabilizer(const Ports& ports, Tracker& tracker, Evictor& evictor)
       : ports_(ports), tracker_(tracker), evictor_(evictor) {}
 
-  // Waits until the changes of `scope` up to the committed `revision` are stable. The wait ends even if run() has.
-  // Fails only with ErrorCode::cancelled.
-  io::Task<Result<void>> wait(std::string_view scope, Revision revision, Route route);
+  // These wait until the changes of `scope` in a snapshot at `revision`, or all changes up to a commit, are stable. The
+  // waits end even if run() has. They fail only with ErrorCode::cancelled.
+  io::Task<Result<void>> await_snapshot(std::string_view scope, Revision revision);
+  io::Task<Result<void>> await_commit(Revision revision);
   io::Task<void> run(io::TaskScope& scope);
   void add_statistics(Statistics& statistics) const;
 
  private:
+  enum class Route : std::uint8_t { direct, through_one_reader };
   // A revision that tasks wait for, and the epoch of the tracker in which it has that meaning.
   struct Demand {
     Revision revision = 0;
     std::uint64_t epoch = 0;
   };
+  io::Task<Result<void>> wait(Level& position, std::string_view scope, Revision revision, Route route);
   io::Task<Result<void>> wait_for_readers(Revision revision, Route route);
   void request(Revision revision, Route route);
   Demand demand(Route route);

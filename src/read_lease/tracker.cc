@@ -54,7 +54,7 @@ void Tracker::on_changes(const meta::ChangeSet& changes) {
   const auto is_head = [](const meta::Change& change) { return change.now.key == meta::head_key; };
   const auto head = std::ranges::find_if(changes.changes, is_head);
   if (changes.more || (head != changes.changes.end() && head->now.version != ++head_version_)) {
-    applied_.set(0);
+    invalidate();
     events_.increment();
     return;
   }
@@ -67,8 +67,14 @@ void Tracker::on_changes(const meta::ChangeSet& changes) {
     scoped = true;
   }
   ledger_.apply(changes.revision, scoped, ports_.clock.monotonic());
-  applied_.set(changes.revision);
   publish_stable();
+  applied_.set(changes.revision);
+  if (head != changes.changes.end()) verified_.set(changes.revision);
+}
+
+void Tracker::invalidate() {
+  verified_.set(0);
+  applied_.set(0);
 }
 
 void Tracker::apply_reader(const meta::Change& change) {
@@ -92,16 +98,19 @@ void Tracker::mark_changed(Slot& slot, Revision revision) {
 Result<void> Tracker::restart(catalog::Snapshot& view) {
   HANSA_TRY(auto records, read_reader_records(view));
   HANSA_TRY(const auto head, view.get(meta::head_key));
-  applied_.set(0);
+  const Revision last_commit = head != nullptr ? head->mod : view.revision();
+  invalidate();
   ++epoch_;
   head_version_ = head != nullptr ? head->version : 0;
   ledger_ = Ledger();
   own_.reset();
   for (meta::KeyValue& record : records) apply_reader({.now = std::move(record), .deleted = false});
   for (Slot& slot : slots_) mark_changed(slot, view.revision());
-  ledger_.restart_at(view.revision(), ports_.clock.monotonic());
+  ledger_.restart_at(last_commit, ports_.clock.monotonic());
+  ledger_.apply(view.revision(), false, ports_.clock.monotonic());
   publish_stable();
   applied_.set(view.revision());
+  verified_.set(last_commit);
   return {};
 }
 

@@ -31,8 +31,11 @@ class Tracker {
   Result<void> start();
 
   Level& applied() { return applied_; }  // The last revision from the feed, or 0 until catch_up() after a reload.
-  Level& stable() { return stable_; }    // All changes up to this revision are stable.
-  Level& events() { return events_; }    // Rises when a reader's record changes. Others may raise it too.
+  // The last revision from the feed that wrote `head`. A watch may lose a commit and still deliver the expiry of an etcd
+  // lease, so only this proves that the view has all earlier commits (H2).
+  Level& verified() { return verified_; }
+  Level& stable() { return stable_; }  // All changes up to this revision are stable.
+  Level& events() { return events_; }  // Rises when a reader's record changes. Others may raise it too.
 
   // Returns a number that changes with `scope` and never recurs. Scopes with the same hash change together.
   std::uint64_t stamp(std::string_view scope) const { return slots_[slot_of(scope)].stamp; }
@@ -67,6 +70,7 @@ class Tracker {
   };
   static std::size_t slot_of(std::string_view scope) { return std::hash<std::string_view>{}(scope) % slot_count; }
   void on_changes(const meta::ChangeSet& changes);
+  void invalidate() HANSA_REQUIRES(mutex_);
   void apply_reader(const meta::Change& change) HANSA_REQUIRES(mutex_);
   void mark_changed(Slot& slot, Revision revision) HANSA_REQUIRES(mutex_);
   Result<void> restart(catalog::Snapshot& view) HANSA_REQUIRES(mutex_);
@@ -74,6 +78,7 @@ class Tracker {
 
   const Ports& ports_;
   Level applied_;
+  Level verified_;
   Level stable_;
   Level events_;
   std::array<Slot, slot_count> slots_;
