@@ -53,6 +53,7 @@ hansa_add_simulation("regression seeds" fast --list ${CMAKE_SOURCE_DIR}/sim/regr
 # ./dev test --nightly=seeds runs thousands of seeds.
 hansa_add_simulation("100 single-node seeds" "" --seeds 100 --from 1)
 hansa_add_simulation("125 cluster seeds" "" --cluster --seeds 125 --from 1)
+hansa_add_simulation("30 placement seeds" "" --placement --seeds 30 --from 1)
 hansa_add_simulation("60 bucket seeds" "" --bucket --seeds 60 --from 1)
 hansa_add_simulation("20 seeds against the reference registry" "" --oracle --seeds 20 --from 1)
 hansa_add_simulation("traffic per node with 30 disk nodes" release-only --scale --nodes 30 --seconds 10)

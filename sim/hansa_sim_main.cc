@@ -1,6 +1,6 @@
 // hansa_sim runs a simulated workload for a range of seeds: on one node (the default), on a cluster (--cluster), on a
 // cluster whose responses are compared with a reference registry (--oracle), on a cluster that is checked for memory
-// growth (--memory), or on stateless nodes with a bucket (--bucket). --list runs the seeds listed in a file such as
+// growth (--memory), on a cluster with a number of replicas (--placement), or on stateless nodes with a bucket (--bucket). --list runs the seeds listed in a file such as
 // sim/regressions.txt. --scale measures a large cluster instead (workloads/scale_report.h).
 //
 // For each failing seed it prints the violations and the command that reproduces them. It also minimises the first
@@ -62,7 +62,8 @@ bool read_number(const char* text, std::uint64_t& out) {
 }
 
 bool read_workload(std::string_view name, hansa::sim::Workload& out) {
-  for (const auto one : {Workload::node, Workload::cluster, Workload::oracle, Workload::memory, Workload::bucket}) {
+  for (const auto one :
+       {Workload::node, Workload::cluster, Workload::oracle, Workload::memory, Workload::bucket, Workload::placement}) {
     if (to_string(one) != name) continue;
     out = one;
     return true;
@@ -70,7 +71,7 @@ bool read_workload(std::string_view name, hansa::sim::Workload& out) {
   return false;
 }
 
-// Reads lines of the form "node|cluster|oracle|memory|bucket SEED DESCRIPTION". Lines that start with `#` are
+// Reads lines of the form "node|cluster|oracle|memory|bucket|placement SEED DESCRIPTION". Lines that start with `#` are
 // comments. Returns false if a line is malformed or the file has no seeds.
 bool read_list(const char* path, std::vector<Job>& jobs) {
   std::ifstream file(path);
@@ -135,8 +136,8 @@ bool read_options(int argc, char** argv, Options& options) {
 }
 
 constexpr const char* usage =
-    "usage: hansa_sim [--cluster | --oracle | --memory | --bucket] [--seeds N] [--from S] [--trace] [--minimise]\n"
-    "                 [--members N] [--clients N] [--operations N]\n"
+    "usage: hansa_sim [--cluster | --oracle | --memory | --bucket | --placement] [--seeds N] [--from S]\n"
+    "                 [--trace] [--minimise] [--members N] [--clients N] [--operations N]\n"
     "                 [--without crashes|disks|corruption|churn|network|etcd|versions|restores|clones|bucket]...\n"
     "       hansa_sim --list FILE [--trace] [--minimise]\n"
     "       hansa_sim --scale [--bucket] [--nodes N] [--seconds N] [--trace]\n";

@@ -8,6 +8,7 @@
 #include "sim/workloads/cluster_push_pull.h"
 #include "sim/workloads/memory_run.h"
 #include "sim/workloads/oracle_run.h"
+#include "sim/workloads/placement_run.h"
 #include "sim/workloads/push_pull.h"
 
 namespace hansa::sim {
@@ -85,6 +86,13 @@ Outcome run_cluster(const SeedRun& run, bool verbose) {
   work.churn = !run.without.contains("churn");
   work.partitions = !run.without.contains("network");
   work.etcd_faults = !run.without.contains("etcd");
+  if (run.workload == Workload::placement) {
+    SeedRun sized = run;
+    const std::size_t drawn = draw.between(min_placement_members, min_placement_members + (draw.one_in(3) ? 2 : 0));
+    sized.members = run.members == 0 ? drawn : std::max(run.members, min_placement_members);
+    return run_on_cluster(sized, world, draw, grace, verbose,
+                          [&](SimCluster& cluster) { return PlacementRun(world, cluster, grace, work); });
+  }
   return run_on_cluster(run, world, draw, grace, verbose,
                         [&](SimCluster& cluster) { return ClusterPushPull(world, cluster, grace, work); });
 }
@@ -218,6 +226,7 @@ std::string_view to_string(Workload workload) {
     case Workload::oracle: return "oracle";
     case Workload::memory: return "memory";
     case Workload::bucket: return "bucket";
+    case Workload::placement: return "placement";
   }
   return "";
 }
@@ -225,7 +234,8 @@ std::string_view to_string(Workload workload) {
 Outcome run_seed(const SeedRun& run, bool verbose) {
   switch (run.workload) {
     case Workload::node: return run_node(run, verbose);
-    case Workload::cluster: return run_cluster(run, verbose);
+    case Workload::cluster:
+    case Workload::placement: return run_cluster(run, verbose);
     case Workload::oracle: return run_oracle(run, verbose);
     case Workload::memory: return run_memory(run, verbose);
     case Workload::bucket: return run_bucket(run, verbose);
@@ -261,6 +271,7 @@ SeedRun minimise(SeedRun run, const Fails& fails) {
       operations = PushPullOptions{}.operations;
       break;
     case Workload::cluster:
+    case Workload::placement:
       clients = ClusterPushPullOptions{}.clients;
       operations = ClusterPushPullOptions{}.operations;
       break;

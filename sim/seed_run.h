@@ -23,11 +23,12 @@ inline constexpr std::string_view fault_kinds[] = {"crashes", "disks",    "corru
                                                    "etcd",    "versions", "restores",   "clones", "bucket"};
 
 enum class Workload : std::uint8_t {
-  node,     // Clients on one node (push_pull.h).
-  cluster,  // Clients on a cluster (cluster_push_pull.h).
-  oracle,   // One client, whose responses are compared with a reference registry (oracle_run.h).
-  memory,   // One client that deletes all it creates; memory use must not grow (memory_run.h).
-  bucket,   // Stateless nodes on a bucket (bucket_push_pull.h, or bucket_oracle.h for every fifth seed).
+  node,       // Clients on one node (push_pull.h).
+  cluster,    // Clients on a cluster (cluster_push_pull.h).
+  oracle,     // One client, whose responses are compared with a reference registry (oracle_run.h).
+  memory,     // One client that deletes all it creates; memory use must not grow (memory_run.h).
+  bucket,     // Stateless nodes on a bucket (bucket_push_pull.h, or bucket_oracle.h for every fifth seed).
+  placement,  // The cluster workload with zones and a number of replicas (placement_run.h).
 };
 // Returns the workload's name on the command line, where "node" is the default.
 std::string_view to_string(Workload workload);

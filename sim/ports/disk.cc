@@ -167,6 +167,7 @@ Result<void> SimDisk::rename(const std::string& from, const std::string& to) {
   if (replaced && !replaced->entries.empty()) return errno_error(ENOTEMPTY, what);
   if (moved->directory && to.starts_with(from + "/")) return errno_error(EINVAL, what);
   tree_->change({{{source.directory, source.name, nullptr}, {place.directory, place.name, moved}}});
+  if (on_unlink_) on_unlink_(from, true);
   return {};
 }
 
@@ -191,6 +192,7 @@ Result<void> SimDisk::remove(const std::string& path) {
   if (place.name.empty()) return errno_error(EBUSY, "remove " + path);
   if (!inode->entries.empty()) return errno_error(ENOTEMPTY, "remove " + path);
   tree_->change({{{place.directory, place.name, nullptr}}});
+  if (on_unlink_) on_unlink_(path, false);
   return {};
 }
 

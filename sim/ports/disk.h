@@ -23,12 +23,14 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -105,6 +107,9 @@ class SimDisk final : public io::Disk {
   std::size_t memory() const;  // Returns the heap bytes used by file contents.
   // Returns true if the path exists. Works while the disk is stopped and does not count as a call.
   bool has(const std::string& path) const;
+  // Calls `observer` whenever a name is removed or renamed. It must not use this disk.
+  using UnlinkObserver = std::function<void(const std::string& path, bool renamed)>;
+  void observe_unlinks(UnlinkObserver observer) { on_unlink_ = std::move(observer); }
   // Makes calls from outside blocking work abort the process, because they would block an event loop.
   void forbid_on_loop() { forbid_on_loop_ = true; }
 
@@ -141,6 +146,7 @@ class SimDisk final : public io::Disk {
   std::optional<std::uint64_t> capacity_;
   io::Duration min_delay_{};
   io::Duration max_delay_{};
+  UnlinkObserver on_unlink_;
 };
 
 }  // namespace hansa::sim

@@ -110,6 +110,7 @@ io::Task<void> ClusterPushPull::operate(Client& client) {
       };
       co_await cluster_.call_node<Result<blob::ScrubReport>>(draw_member(client), std::move(scrub));
     }
+    co_await change_settings(client);
     if (!to_forget_.empty()) {
       const bool done = co_await run_operator_command(client, "forget", to_forget_.front());
       if (done) to_forget_.pop_front();

@@ -36,7 +36,7 @@ struct ClusterPushPullOptions {
   bool etcd_faults = true;
 };
 
-class ClusterPushPull final : public ClusterClients {
+class ClusterPushPull : public ClusterClients {
  public:
   // REQUIRES: `cluster` is not started, and its GC grace period is at least `grace`.
   ClusterPushPull(World& world, SimCluster& cluster, io::Duration grace, ClusterPushPullOptions options = {});
@@ -44,19 +44,19 @@ class ClusterPushPull final : public ClusterClients {
   // Starts the cluster, runs the workload, heals all faults and runs the checks.
   void run_all();
 
- private:
+ protected:
   bool lacks_copies(const oci::Digest& digest) override { return cluster_.replica_count(digest) == 1; }
   void check_durable(Client& client, const oci::Digest& digest, io::Duration began, bool was_short) override;
 
   // cluster_faults.cc
-  void inject_faults();
+  virtual void inject_faults();
   void inject_member_faults();
   io::Duration longest_pause() const;
   void inject_disk_faults();
   void heal_disk(std::size_t member);
   void inject_network_faults();
   void inject_etcd_faults();
-  void heal_all();
+  virtual void heal_all();
   void wait_until_drained();
   bool wait_for_recovery();
   // cluster_churn.cc
@@ -72,11 +72,12 @@ class ClusterPushPull final : public ClusterClients {
   void extend_absence();
   void corrupt_blob(std::size_t member);
   io::Task<void> operate(Client& client);
+  virtual io::Task<void> change_settings(Client&) { co_return; }  // Runs in each round of the operator.
   io::Task<bool> run_operator_command(Client& client, std::string verb, std::string id);
   bool has_left(const std::string& id);
   bool replace_drained();
   // cluster_checks.cc
-  void check_all();
+  virtual void check_all();
   void check_collected();
   void check_health();
   std::optional<catalog::Snapshot> newest_view();

@@ -82,18 +82,20 @@ Result<std::vector<std::string>> wanted_members(const Planning& planning, const 
   std::vector<std::string> members;
   std::vector<std::string> draining;
   std::vector<std::string> dead;
+  ClusterLayout registered;  // Has the zones of the nodes that join, too.
   for (const Member& node : nodes) {
     const bool inside = lists_member(layout.members, node.id);
     if (inside && node.record.state == NodeState::draining) draining.push_back(node.id);
     if (node.record.state != NodeState::active || node.record.role != NodeRole::store) continue;
     HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(node.id)));
+    registered.attributes[node.id] = node.record.attributes;
     if (inside || alive != 0) members.push_back(node.id);
     if (inside && alive == 0 && lost.contains(node.id)) dead.push_back(node.id);
   }
   for (const std::string& id : dead) {
     std::vector<std::string> rest = members;
     std::erase(rest, id);
-    const bool keeps_zones = has_several_zones(layout, rest) || !has_several_zones(layout, members);
+    const bool keeps_zones = has_several_zones(registered, rest) || !has_several_zones(registered, members);
     if (rest.size() >= layout.replicas && keeps_zones) members = std::move(rest);
   }
   // Only the operator's decision to forget a member may lower the write quorum.
