@@ -23,6 +23,7 @@ EtcdStore::EtcdStore(io::Disk& disk, io::Clock& clock, io::Random& random, Logge
       endpoints_(std::move(channels)),
       feed_(std::make_shared<Feed>(options_.history, options_.history_bytes)),
       feed_thread_(options_.own_thread),
+      commits_(clock, random, [this](Commit commit) { return send(std::move(commit)); }),
       scope_(executor) {}
 
 EtcdStore::~EtcdStore() = default;
@@ -98,10 +99,8 @@ io::Task<Result<CommitOutcome>> EtcdStore::commit(Commit commit) {
                          "the metadata store is close to etcd's quota; delete unneeded content or raise the quota");
   }
   HANSA_CO_CHECK(co_await wait_until_available());
-  const auto mod_of = [this](const std::string& name) { return mod_in_view(name); };
-  TxnRequest request = to_transaction(commit, options_.prefix, mod_of);
   update_health([](StoreHealth& health) { ++health.commits; });
-  HANSA_CO_TRY(const CommitOutcome outcome, co_await send(std::move(request)));
+  HANSA_CO_TRY(const CommitOutcome outcome, co_await commits_.commit(std::move(commit)));
   if (outcome.status == CommitStatus::unknown) update_health([](StoreHealth& health) { ++health.unknown; });
   if (outcome.status == CommitStatus::committed) {
     // Lets the caller read its own write on this node. A lagging view does not make the commit fail.
@@ -112,7 +111,9 @@ io::Task<Result<CommitOutcome>> EtcdStore::commit(Commit commit) {
 }
 
 // Tries another endpoint only if the transaction was certainly not proposed, so it is never applied twice.
-io::Task<Result<CommitOutcome>> EtcdStore::send(TxnRequest request) {
+io::Task<Result<CommitOutcome>> EtcdStore::send(Commit commit) {
+  const auto mod_of = [this](const std::string& name) { return mod_in_view(name); };
+  const TxnRequest request = to_transaction(commit, options_.prefix, mod_of);
   Error last = make_error(ErrorCode::unavailable, "no etcd endpoint is known");
   for (std::size_t i = 0; i < endpoints_.size(); ++i) {
     const auto channel = endpoints_.current();

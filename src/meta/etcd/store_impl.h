@@ -11,6 +11,7 @@
 #include "io/log_rate_limiter.h"
 #include "io/scope.h"
 #include "io/wait.h"
+#include "meta/etcd/commit_batcher.h"
 #include "meta/etcd/endpoints.h"
 #include "meta/etcd/rules.h"
 #include "meta/etcd/store.h"
@@ -167,7 +168,7 @@ class EtcdStore final : public Store {
   io::Task<Result<std::map<std::string, Revision>>> find_expired_keys();
 
   // store.cc and lease.cc
-  io::Task<Result<CommitOutcome>> send(TxnRequest request);
+  io::Task<Result<CommitOutcome>> send(Commit commit);
   void end_lease(LeaseId lease);
 
   io::Disk& disk_;
@@ -181,6 +182,7 @@ class EtcdStore final : public Store {
   ViewProgress progress_;
   std::shared_ptr<Feed> feed_;
   FeedThread feed_thread_;
+  CommitBatcher commits_;
 
   mutable Mutex health_mutex_;
   StoreHealth health_ HANSA_GUARDED_BY(health_mutex_);
