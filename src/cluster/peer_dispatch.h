@@ -14,6 +14,9 @@
 //                   Fails with not_found if the peer does not have the blob.
 //   blob.confirm    {layout, digests} -> [{digest, disk, tick}]
 //                   See placement/replica_confirmer.h. Fails with conflict if the peer's layout is another one.
+//   blob.put_many   {blobs: [{digest, size}]} + their bytes -> {receipts: [{node, disk, tick} or null]}
+//   blob.get_many   {blobs: [{digest, size}]} -> {found: [boolean]} + the bytes of those found
+//                   These two carry small blobs. See replication/small_blob_wire.h.
 //   relay.append    {id, algorithm, term, keep, offset} + body -> {size}
 //                   Carries bytes of an unfinished upload. Fails with conflict if another member has taken it over.
 //   relay.finish    {id, digest, size} -> {node, disk, tick}

@@ -78,7 +78,7 @@ TEST_F(ClusterRelay, LostPeerIsReplacedWhileBodyArrives) {
 TEST_F(ClusterRelay, ShortBodyIsReplicatedAtCommit) {
   ASSERT_TRUE(fixture["n1"].push_blob("team/app", "short"));
   EXPECT_EQ(fixture.asked("relay.append") + fixture.asked("relay.finish"), 0);
-  EXPECT_EQ(fixture.asked("blob.put"), 1);
+  EXPECT_EQ(fixture.asked("blob.put_many"), 1);
 }
 
 TEST_F(ClusterRelay, ChunksAreRelayedEvenIfForwarded) {

@@ -17,6 +17,12 @@ bool must_fetch(const Error& error) {
   return unreadable || error.code == ErrorCode::not_found || error.code == ErrorCode::corrupt;
 }
 
+// Returns 0 if the local view does not know the blob.
+std::uint64_t known_size(catalog::Catalog& catalog, const oci::Digest& digest) {
+  auto view = catalog.snapshot();
+  return view ? view->size_of(digest).value_or(0) : 0;
+}
+
 }  // namespace
 
 // Supplies one blob from the peers. A round tries each peer once.
@@ -54,9 +60,8 @@ class BlobFetcher::PeerOrigin final : public blob::BlobOrigin {
 // Separate limits ensure that manifests never queue behind layers, and clients never queue behind backfills (T8).
 io::Semaphore& BlobFetcher::PeerOrigin::semaphore() const {
   if (background_) return owner_.backfills_;
-  auto view = owner_.ports_.catalog.snapshot();
   // A digest that the local view does not know yet belongs to a manifest that a peer looked up, so it counts as small.
-  const std::uint64_t size = view ? view->size_of(digest_).value_or(0) : 0;
+  const std::uint64_t size = known_size(owner_.ports_.catalog, digest_);
   return size < owner_.options_.large_blob_size ? owner_.small_fetches_ : owner_.large_fetches_;
 }
 
@@ -127,10 +132,11 @@ void BlobFetcher::PeerOrigin::on_stored(blob::FetchStatus status) {
 }
 
 BlobFetcher::BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector,
-                         StagingRegistry& staging)
+                         SmallBlobClient& small_blobs, StagingRegistry& staging)
     : ports_(ports),
       options_(options),
       selector_(selector),
+      small_blobs_(small_blobs),
       store_(ports, staging),
       fetcher_(store_, options.fetch_stall_timeout),
       pass_through_(ports, options, selector),
@@ -163,12 +169,34 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> BlobFetcher::stream(oci::Dig
   co_return co_await pass_through_.stream(std::move(digest));
 }
 
+// Returns false if the blob needs a fetch of its own, which tries all peers and reports their errors. A client that asks
+// for the blob in the meantime does not wait for the batch, and fetches the few bytes again.
+io::Task<Result<bool>> BlobFetcher::backfill_in_batch(oci::Digest digest) {
+  const std::uint64_t size = known_size(ports_.catalog, digest);
+  if (size == 0 || size > max_small_blob_size) co_return false;
+  const auto sources = selector_.fetch_sources(digest);
+  if (sources.empty()) co_return false;
+  auto content = co_await small_blobs_.fetch(sources.front().id, digest, size);
+  if (!content) co_return false;
+  if (const auto delay = backfill_limiter_.take(size, ports_.clock.monotonic()); delay > io::Duration::zero()) {
+    HANSA_CO_CHECK(co_await io::sleep_for(delay));
+  }
+  const auto stored = co_await ports_.blobs.put(std::move(digest), *std::move(content));
+  if (!stored && stored.error().code == ErrorCode::invalid) co_return false;  // The content does not match the digest.
+  if (!stored) co_return stored.error();
+  ++fetched_blobs_;
+  fetched_bytes_ += size;
+  co_return true;
+}
+
 io::Task<Result<void>> BlobFetcher::backfill(oci::Digest digest) {
   auto info = co_await ports_.blobs.stat(digest);
   if (info) co_return Result<void>{};
   // A file that cannot be examined is replaced like a missing one.
   const bool may_fetch = info.error().code == ErrorCode::not_found || info.error().code == ErrorCode::io;
   if (!may_fetch) co_return std::move(info).error();
+  HANSA_CO_TRY(const bool stored, co_await backfill_in_batch(digest));
+  if (stored) co_return Result<void>{};
   HANSA_CO_TRY(const auto result, co_await fetcher_.join(request_for(digest, true), blob::WaitUntil::finished));
   if (result.uncached) co_return no_space_for_blob(digest);
   co_return Result<void>{};

@@ -22,6 +22,7 @@
 #include "cluster/replication/pass_through_fetcher.h"
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
+#include "cluster/replication/small_blob_client.h"
 #include "cluster/replication/staging_fetch_store.h"
 #include "cluster/replication/staging_registry.h"
 #include "io/rate_limiter.h"
@@ -39,7 +40,7 @@ class BlobFetcher {
   };
 
   BlobFetcher(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector,
-              StagingRegistry& staging);
+              SmallBlobClient& small_blobs, StagingRegistry& staging);
 
   // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
   void run(io::TaskScope& scope) { fetcher_.run(scope); }
@@ -71,10 +72,12 @@ class BlobFetcher {
   class PeerOrigin;
 
   blob::FetchRequest request_for(const oci::Digest& digest, bool background);
+  io::Task<Result<bool>> backfill_in_batch(oci::Digest digest);
 
   const ReplicationPorts ports_;
   const ReplicationOptions options_;
   PeerSelector& selector_;
+  SmallBlobClient& small_blobs_;
   StagingFetchStore store_;
   blob::Fetcher fetcher_;
   PassThroughFetcher pass_through_;

@@ -3,6 +3,7 @@
 //   QuorumWriter     stores a pushed blob on a write quorum before the push commits
 //   BlobFetcher      fetches a blob that this node lacks from a peer
 //   PeerBlobServer   answers the blob requests of peers
+//   SmallBlobClient  transfers small blobs in batches, which SmallBlobServer answers
 //
 // See docs/design/replication.md.
 //
@@ -18,6 +19,8 @@
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/quorum_writer.h"
 #include "cluster/replication/replication_options.h"
+#include "cluster/replication/small_blob_client.h"
+#include "cluster/replication/small_blob_server.h"
 #include "cluster/replication/staging_registry.h"
 #include "io/scope.h"
 
@@ -29,12 +32,17 @@ class BlobReplication {
 
   explicit BlobReplication(Ports ports, ReplicationOptions options = {})
       : selector_(ports, options),
-        writer_(ports, options, selector_),
-        fetcher_(ports, options, selector_, staging_),
-        server_(ports, options, staging_, fetcher_.in_flight()) {}
+        small_blobs_(ports),
+        writer_(ports, options, selector_, small_blobs_),
+        fetcher_(ports, options, selector_, small_blobs_, staging_),
+        server_(ports, options, staging_, fetcher_.in_flight()),
+        small_blob_server_(ports, options) {}
 
-  // Registers the handlers of the peer verbs blob.get, blob.put and blob.receipt.
-  void serve(PeerDispatch& dispatch) { server_.serve(dispatch); }
+  // Registers the handlers of the peer verbs that begin with "blob.".
+  void serve(PeerDispatch& dispatch) {
+    server_.serve(dispatch);
+    small_blob_server_.serve(dispatch);
+  }
 
   // Sets the scope in which fetches run. Call it before the first fetch. Closing the scope cancels the fetches.
   void run(io::TaskScope& scope) { fetcher_.run(scope); }
@@ -50,9 +58,11 @@ class BlobReplication {
  private:
   PeerSelector selector_;
   StagingRegistry staging_;
+  SmallBlobClient small_blobs_;
   QuorumWriter writer_;
   BlobFetcher fetcher_;
   PeerBlobServer server_;
+  SmallBlobServer small_blob_server_;
 };
 
 }  // namespace hansa::cluster

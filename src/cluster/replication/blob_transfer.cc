@@ -1,6 +1,7 @@
 #include "cluster/replication/blob_transfer.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/memory.h"
@@ -52,6 +53,17 @@ io::Task<Result<std::size_t>> StoredBlobSource::read(Bytes out) {
   if (got == 0) co_return make_error(ErrorCode::corrupt, Subject::blob, "a stored blob is shorter than its size");
   offset_ += got;
   co_return got;
+}
+
+io::Task<Result<std::string>> read_small_blob(blob::BlobStore& blobs, oci::Digest digest, std::uint64_t size) {
+  HANSA_CO_TRY(const auto reader, co_await blobs.open(digest));
+  if (reader->size() != size) {
+    co_return make_error(ErrorCode::not_found, Subject::blob, "blob " + digest.text() + " has another size");
+  }
+  std::string content(size, '\0');
+  HANSA_CO_TRY(const std::size_t got, co_await reader->read(0, std::as_writable_bytes(std::span(content))));
+  if (got < size) co_return make_error(ErrorCode::corrupt, Subject::blob, "a stored blob is shorter than its size");
+  co_return content;
 }
 
 io::Task<Result<void>> append_stream(std::shared_ptr<io::ByteSource> body, std::shared_ptr<blob::StagedBlob> staged,

@@ -40,6 +40,9 @@ class StoredBlobSource final : public io::ByteSource {
   std::optional<io::Semaphore::Permit> permit_;
 };
 
+// Returns the verified content of a stored blob. Fails with ErrorCode::not_found unless it has `size` bytes.
+io::Task<Result<std::string>> read_small_blob(blob::BlobStore& blobs, oci::Digest digest, std::uint64_t size);
+
 // Appends a body of unknown size to `staged`. Fails with ErrorCode::timeout if no byte arrives for `stall_timeout`.
 io::Task<Result<void>> append_stream(std::shared_ptr<io::ByteSource> body, std::shared_ptr<blob::StagedBlob> staged,
                                      io::Duration stall_timeout);

@@ -11,8 +11,13 @@
 
 namespace hansa::cluster {
 
-QuorumWriter::QuorumWriter(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector)
-    : ports_(ports), options_(options), selector_(selector), sends_("sending blobs to peers", options.max_sends) {}
+QuorumWriter::QuorumWriter(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector,
+                           SmallBlobClient& small_blobs)
+    : ports_(ports),
+      options_(options),
+      selector_(selector),
+      small_blobs_(small_blobs),
+      sends_("sending blobs to peers", options.max_sends) {}
 
 // Counts the replicas of one blob under the same rules as the commit.
 class QuorumWriter::Quorum {
@@ -23,6 +28,7 @@ class QuorumWriter::Quorum {
   bool is_complete() const { return counted_.size() >= required(); }
   std::size_t size() const { return counted_.size(); }
   std::uint64_t required() const { return placement_->layout().write_copies; }
+  bool may_use_any_member() const { return !placement_->is_partial(); }
   void add(const MemberState& member) { counted_.push_back(member.id.value()); }
 
   // Removes the members in the zone of the first replica, unless no target lies in another zone.
@@ -79,6 +85,8 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
   std::string failures;
   auto targets = selector_.write_targets(digest);
   quorum.keep_other_zones(targets);
+  // With `replicas: R` the placement decides, because a replica elsewhere would have to be moved later.
+  if (size <= max_small_blob_size && quorum.may_use_any_member()) small_blobs_.prefer_current_target(targets);
   if (relayed) {
     const auto issuer =
         std::ranges::find(targets, relayed->node, [](const MemberState& member) { return member.id.value(); });
@@ -113,9 +121,10 @@ io::Task<Result<std::vector<catalog::ReplicaReceipt>>> QuorumWriter::replicate(
                            digest.text() + " could be stored on other members; try again later" + failures);
 }
 
-// Sends the data only if the peer does not have the blob yet.
+// Sends a small blob at once, and a larger one only if the peer does not have it yet.
 io::Task<Result<catalog::ReplicaReceipt>> QuorumWriter::receipt_from(MemberState member, oci::Digest digest,
                                                                      std::uint64_t size) {
+  if (auto receipt = co_await small_blobs_.store(member.id, digest, size)) co_return *std::move(receipt);
   auto response = co_await call_peer(ports_.peers, options_.request_timeout, member.id, "blob.receipt",
                                      wire::encode_receipt_arguments(digest));
   if (response) co_return wire::decode_receipt(response->result);

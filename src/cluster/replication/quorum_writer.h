@@ -12,13 +12,15 @@
 
 #include "cluster/replication/peer_selector.h"
 #include "cluster/replication/replication_options.h"
+#include "cluster/replication/small_blob_client.h"
 #include "io/semaphore.h"
 
 namespace hansa::cluster {
 
 class QuorumWriter {
  public:
-  QuorumWriter(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector);
+  QuorumWriter(const ReplicationPorts& ports, const ReplicationOptions& options, PeerSelector& selector,
+               SmallBlobClient& small_blobs);
 
   // Returns the local receipt `own` and as many receipts of peers as the quorum needs. Sends the blob from the local
   // store to peers that lack it, and moves on to the next peer if one fails or stalls. `relayed` is the receipt of a
@@ -45,6 +47,7 @@ class QuorumWriter {
   const ReplicationPorts ports_;
   const ReplicationOptions options_;
   PeerSelector& selector_;
+  SmallBlobClient& small_blobs_;
   io::Semaphore sends_;
 };
 
