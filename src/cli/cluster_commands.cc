@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "admin/admin_socket.h"
+#include "cli/cache_command.h"
 #include "cli/cluster_init.h"
 #include "cli/command_parts.h"
 #include "cli/help.h"
@@ -210,6 +211,7 @@ void print_status(const nlohmann::json& status) {
     std::printf("\n");
     print_rows(rows);
   }
+  print_cache_nodes(status);
   const auto problems = status.value("degraded", std::vector<std::string>{});
   if (health_text(status) != "healthy") std::printf("\n");
   for (const auto& line : problems) {

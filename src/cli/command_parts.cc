@@ -15,9 +15,13 @@ int fail(const Error& error) {
 }
 
 Result<config::Config> load_or_default(const std::string& file) {
-  if (!file.empty()) return config::load(file);
-  HANSA_TRY(const auto state, config::default_state_directory());
-  return config::built_in(state);
+  if (file.empty()) {
+    HANSA_TRY(const auto state, config::default_state_directory());
+    return config::built_in(state);
+  }
+  HANSA_TRY(config::Config loaded, config::load(file));
+  if (!loaded.cache) return loaded;
+  return make_error(ErrorCode::invalid, file + ": is the file of a cache node; run this command on a store node");
 }
 
 config::Config built_in_at(const std::string& root) {

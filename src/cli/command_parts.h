@@ -16,7 +16,8 @@ inline constexpr int command_usage = 2;
 // Prints the error with "hansa: " before each of its lines and returns command_failed.
 int fail(const Error& error);
 
-// Loads `file`. If `file` is empty, returns the built-in configuration with the default state directory.
+// Loads `file`. If `file` is empty, returns the built-in configuration with the default state directory. Fails
+// for the file of a cache node.
 Result<config::Config> load_or_default(const std::string& file);
 
 // Returns the built-in configuration with `root` as its data directory.

@@ -12,6 +12,7 @@
 #include "base/version.h"
 #include "cli/auth_command.h"
 #include "cli/backup_command.h"
+#include "cli/cache_command.h"
 #include "cli/cluster_commands.h"
 #include "cli/command_parts.h"
 #include "cli/export_command.h"
@@ -23,6 +24,7 @@
 #include "cli/prepare_process.h"
 #include "cli/restore_command.h"
 #include "cli/scan_command.h"
+#include "cli/serve_cache.h"
 #include "cli/sync_command.h"
 #include "cli/trust_command.h"
 #include "config/check.h"
@@ -77,9 +79,10 @@ std::string cluster_page_url(const server::Application& application) {
 
 int serve(const std::string& file, const std::string& join, const std::vector<std::string>& mirrors) {
   server::block_signals();
-  auto loaded = load_or_default(file);
+  auto loaded = load_for_serving(file, join);
   if (!loaded) return fail(loaded.error());
   if (!mirrors.empty()) {
+    if (loaded->cache) return fail(make_error(ErrorCode::invalid, "a cache node has no --mirror; its store nodes may"));
     auto sync = config::on_demand_mirrors(mirrors);
     if (!sync) return fail(sync.error());
     loaded->sync = *std::move(sync);
@@ -89,6 +92,7 @@ int serve(const std::string& file, const std::string& join, const std::vector<st
   auto log =
       server::ServerLog::open(*clock, {.level = loaded->log_level, .file = loaded->log_output, .text = terminal});
   if (!log) return fail(log.error());
+  if (loaded->cache) return serve_cache(*loaded, *clock, **log);
   const LogLevel level = loaded->log_level;
   // Without a configuration file, suppress startup logs so that the usage hint is the first line.
   if (file.empty()) (*log)->set_level(LogLevel::warn);
@@ -262,14 +266,14 @@ int scrub(const std::string& file, std::uint64_t rate) {
 
 // Returns a message with a suggestion if argv[1] is not a command. CLI11 would only report a missing subcommand.
 std::optional<std::string> unknown_command(int argc, char** argv) {
-  const std::vector<std::string> known{"serve",       "verify", "schema", "scrub",   "gc",      "backup",
-                                       "restore",     "import", "export", "version", "cluster", "mirrors",
-                                       "healthcheck", "ready",  "sync",   "auth",    "trust",   "scan"};
+  const std::vector<std::string> known{"serve",  "verify", "schema",  "scrub",   "gc",      "backup",      "restore",
+                                       "import", "export", "version", "cluster", "mirrors", "healthcheck", "ready",
+                                       "sync",   "auth",   "trust",   "scan",    "cache"};
   if (argc < 2 || argv[1][0] == '-' || std::ranges::find(known, argv[1]) != known.end()) return std::nullopt;
   const std::string near = config::nearest(argv[1], known);
   const std::string hint = near.empty()
                                ? "the commands are serve, verify, healthcheck, schema, scrub, gc, backup, "
-                                 "restore, import, export, sync, auth, scan, trust, version, cluster and mirrors"
+                                 "restore, import, export, sync, auth, scan, trust, version, cluster, cache and mirrors"
                                : "did you mean \"" + near + "\"?";
   return "unknown command \"" + std::string(argv[1]) + "\"; " + hint + " (see hansa --help)";
 }
@@ -277,7 +281,9 @@ std::optional<std::string> unknown_command(int argc, char** argv) {
 CLI::App* add_serve_command(CLI::App& app, std::string& file, std::string& join, std::vector<std::string>& mirrors) {
   auto* command = app.add_subcommand("serve", "Run the registry")->footer(serve_help);
   auto* config = command->add_option("CONFIG", file, "Configuration file in zot's format, JSON or YAML");
-  command->add_option("--join", join, "Join URL of a cluster, used if this machine is not a member yet")
+  command
+      ->add_option("--join", join,
+                   "Join URL of a cluster, used if this machine is not a member yet, or of a cache node")
       ->envname("HANSA_JOIN");
   command->add_option("--mirror", mirrors, "Cache this registry, without a configuration file; may be repeated")
       ->type_name("URL")
@@ -321,6 +327,7 @@ int run_command_line(int argc, char** argv) {
   AuthArguments auth;
   ScanArguments scan;
   TrustArguments trust;
+  CacheArguments cache;
   BackupArguments backup;
   RestoreArguments restore;
   ExportArguments exported;
@@ -344,6 +351,7 @@ int run_command_line(int argc, char** argv) {
   add_auth_command(app, auth);
   add_scan_command(app, scan);
   add_trust_command(app, trust);
+  add_cache_command(app, cache);
   add_backup_command(app, backup);
   add_export_command(app, exported);
   add_restore_command(app, restore);
@@ -362,6 +370,7 @@ int run_command_line(int argc, char** argv) {
   if (auth.command->parsed()) return run_auth_command(auth);
   if (scan.command->parsed()) return run_scan_command(scan);
   if (trust.command->parsed()) return run_trust_command(trust);
+  if (cache.command->parsed()) return run_cache_command(cache);
   if (backup.command->parsed()) return run_backup_command(backup);
   if (restore.command->parsed()) return run_restore_command(restore);
   if (exported.command->parsed()) return run_export_command(exported);

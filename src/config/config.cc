@@ -203,8 +203,8 @@ void read_extensions(const Reader& in, Config& out, Problems& problems) {
 // Returns storage.rootDirectory as an absolute path.
 std::string read_root(const Reader& in, Problems& problems) {
   std::string root = in.text("storage.rootDirectory");
-  // zot needs no directory beside a bucket. The name differs from that of a registry on the local disk.
-  if (root.empty() && in.has("storage.storageDriver")) {
+  // A cache needs no particular directory. The name differs from that of a registry on the local disk.
+  if (root.empty() && (in.has("storage.storageDriver") || in.text("role") == "cache")) {
     if (const auto state = default_state_directory()) root = *state + "-cache";
   }
   if (root.empty()) problems.error("storage.rootDirectory", "is missing; set it to the data directory");
@@ -237,6 +237,7 @@ Result<Config> parse(const std::string& file, std::string_view text, const Refer
     problems.warn("distSpecVersion",
                   "is \"" + in.text("distSpecVersion") + "\", but " + std::string(spec_version) + " is served");
   }
+  out.cache = read_cache_node(in, problems);
   out.storage = read_storage(in, problems);
   out.storage.root = read_root(in, problems);
   out.http = read_http(in, problems);

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "config/auth.h"
+#include "config/cache_node.h"
 #include "config/cluster.h"
 #include "config/limits.h"
 #include "config/references.h"
@@ -62,6 +63,7 @@ struct Config {
   Storage storage;
   Http http;
   Cluster cluster;
+  std::optional<CacheNode> cache;  // Set if this process is a cache node.
   Sync sync;
   events::Settings events;
   Extensions extensions;

@@ -17,6 +17,7 @@ extern const std::array<Key, 41> cluster_rows;
 extern const std::array<Key, 110> http_rows;
 extern const std::array<Key, 41> extension_rows;
 extern const std::array<Key, 19> scan_rows;
+extern const std::array<Key, 8> cache_rows;
 extern const std::array<Key, 51> sync_rows;
 extern const std::array<Key, 22> openid_rows;
 extern const std::array<Key, 14> policy_rows;

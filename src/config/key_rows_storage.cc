@@ -60,7 +60,7 @@ const std::array<Key, 48> storage_rows =
      "Keep those pushed within this duration"},
     {"storage.retention.policies.keepUntagged.pulledWithin", duration, built, "",
      "Keep those pulled within this duration"},
-    {"storage.cacheSize", text, built, "10GiB", "Maximum size of the local cache of the blobs in a bucket"},
+    {"storage.cacheSize", text, built, "10GiB", "Maximum size of the local cache of the blobs in a bucket, or of a cache node"},
     {"storage.subPaths", map, built, "",
      "Separate settings or buckets, selected by the first component of the repository name"},
     {"storage.subPaths.*", object, built, "", "One store"},

@@ -88,6 +88,7 @@ std::vector<const Key*> key_table() {
   for (const Key& key : rows::storage_rows) keys.push_back(&key);
   for (const Key& key : rows::driver_rows) keys.push_back(&key);
   for (const Key& key : rows::cluster_rows) keys.push_back(&key);
+  for (const Key& key : rows::cache_rows) keys.push_back(&key);
   for (const Key& key : rows::http_rows) keys.push_back(&key);
   for (const Key& key : rows::openid_rows) keys.push_back(&key);
   for (const Key& key : rows::extension_rows) keys.push_back(&key);

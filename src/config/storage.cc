@@ -152,7 +152,7 @@ void read_sub_paths(const Reader& in, Storage& out, Problems& problems) {
 
 std::uint64_t read_cache_size(const Reader& in, Problems& problems) {
   constexpr std::string_view key = "storage.cacheSize";
-  if (in.has(key) && !in.has("storage.storageDriver"))
+  if (in.has(key) && !in.has("storage.storageDriver") && in.text("role") != "cache")
     problems.warn(key, "has no effect without storage.storageDriver");
   const auto size = parse_size(in.text(key));
   if (size && *size >= min_cache_size) return *size;

@@ -22,10 +22,12 @@
 #include "io/asio/posix_disk.h"
 #include "io/asio/scheduling.h"
 #include "server/bucket_bootstrap.h"
+#include "server/cache_extension.h"
 #include "server/close_scope.h"
 #include "server/cluster_bootstrap.h"
 #include "server/data_directory.h"
 #include "server/in_place_imports.h"
+#include "server/listener_options.h"
 #include "server/node_numbers.h"
 #include "server/node_options.h"
 #include "server/search_metrics.h"
@@ -310,7 +312,7 @@ void Application::serve_api() {
                                      .external_url = config_.http.external_url,
                                      .node = cluster_ ? cluster_->node_id() : std::string(),
                                      .rate_limits = config_.http.rate_limits},
-                         .cluster = [this] { return node_->cluster_status(); },
+                         .cluster = [this] { return extensions_->caches().cluster_status(); },
                          .audit = audit_.get()};
   services.hydrate_blobs = std::bind_front(&Hydration::applies_to, &hydration_);
   std::vector<api::Route> routes = api::distribution::routes();
@@ -320,22 +322,12 @@ void Application::serve_api() {
   routes.push_back(api::cluster_operation_route(std::bind_front(&node::Node::cluster_operation, node_.get())));
   std::ranges::move(ui_routes(*node_, config_), std::back_inserter(routes));
   ready_ = true;
-  startup_.finish(api::make_handler(std::move(services), std::move(routes)));
+  startup_.finish(extensions_->caches().before(api::make_handler(std::move(services), std::move(routes))));
 }
 
 Result<void> Application::listen() {
-  http::ServerOptions options;
-  // As in zot, "0.0.0.0" includes all IPv6 addresses.
-  options.address = config_.http.address == "0.0.0.0" ? "" : config_.http.address;
-  options.port = config_.http.port;
+  http::ServerOptions options = listener_options(config_.http, limits_);
   options.inherited_socket = inherited_socket_;
-  options.tls = config_.http.tls;
-  options.limits.drain_timeout = config_.http.shutdown_timeout;
-  options.limits.transfer_timeout = config_.http.transfer_timeout;
-  options.limits.min_progress = http::client_min_progress;
-  options.limits.connections = limits_.limits.connections;
-  options.limits.connections_per_client = limits_.limits.connections_per_client;
-  options.limits.files = limits_.connection_files;
   options.traffic = &traffic_;
   http::Handler handler = [this](http::Request& request) { return handle(request); };
   HANSA_TRY(server_, http::listen(*loops_, std::move(options), std::move(handler), log_));
@@ -403,7 +395,7 @@ metrics::NodeNumbers Application::numbers() {
 }
 
 io::Task<Result<std::string>> Application::cluster_command(std::string verb, std::string argument) {
-  if (verb == "status") co_return co_await node_->cluster_status();
+  if (verb == "status") co_return co_await extensions_->caches().cluster_status();
   if (cluster_) {
     auto answer = co_await cluster_->command(verb, argument);
     if (answer) co_return *std::move(answer);

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "server/cache_extension.h"
 #include "server/event_service.h"
 #include "server/policy_extension.h"
 #include "server/scan_extension.h"
@@ -17,6 +18,7 @@ Extensions::Extensions(ExtensionPorts ports) : ports_(std::move(ports)) {
   add<ScanExtension>(recorder);
   trust_ = &add<TrustExtension>();
   add<PolicyExtension>(*trust_, recorder);
+  caches_ = &add<CacheExtension>();
 }
 
 Extensions::~Extensions() {

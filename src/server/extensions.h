@@ -11,6 +11,7 @@
 
 namespace hansa::server {
 
+class CacheExtension;
 class TrustExtension;
 
 class Extensions {
@@ -27,6 +28,7 @@ class Extensions {
   void stop();
 
   trust::Verifier* verifier();  // Returns null unless signatures are verified. Call it after start().
+  CacheExtension& caches() { return *caches_; }
 
  private:
   // Constructs an extension from the ports and `arguments`, and appends it.
@@ -40,6 +42,7 @@ class Extensions {
 
   ExtensionPorts ports_;
   std::vector<std::unique_ptr<Extension>> all_;
+  CacheExtension* caches_ = nullptr;
   TrustExtension* trust_ = nullptr;
 };
 

@@ -57,7 +57,7 @@ io::Task<SiteView> SharedRoster::record(Report report) {
   SiteView view = remote ? *std::move(remote) : own_.record(report, clock_.monotonic());
   if (!cluster_) co_return view;
   for (const auto members = cluster_->members.members(); const cluster::MemberState& member : members) {
-    if (serves_caches(*cluster_, member)) view.stores.push_back(member.record.addresses.url);
+    if (serves_caches(*cluster_, member)) view.stores.push_back(member.record.addresses.client);
   }
   co_return view;
 }

@@ -116,9 +116,9 @@ void CacheNode::refresh_metrics() {
   total("hansa_cache_node_evictions_total", "Blobs that were removed to make space", disk_.evictions());
   total("hansa_cache_node_disk_errors_total", "Errors of the cache's disk, and corrupt files", disk_.errors());
   total("hansa_cache_node_peer_failures_total", "Failed transfers from other cache nodes", counters_.peer_failures);
-  for (const auto& [result, count] : {std::pair{"hit", &counters_.hits}, std::pair{"miss", &counters_.misses},
-                                      std::pair{"peer", &counters_.from_peers},
-                                      std::pair{"bypass", &counters_.bypasses}}) {
+  for (const auto& [result, count] :
+       {std::pair{"hit", &counters_.hits}, std::pair{"miss", &counters_.misses},
+        std::pair{"peer", &counters_.from_peers}, std::pair{"bypass", &counters_.bypasses}}) {
     total("hansa_cache_node_reads_total", "Reads of blobs, by where the bytes came from", *count, {{"result", result}});
   }
   for (const auto& [source, bytes] :

@@ -20,11 +20,29 @@ bool is_one_of(std::string_view name, std::initializer_list<std::string_view> na
 
 bool ends_at_this_node(std::string_view name) {
   namespace distribution = api::distribution;
-  return is_one_of(name, {"Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authorization", "TE", "Trailer",
-                          "Transfer-Encoding", "Upgrade", "Content-Length", "Host", "Expect", "Date",
-                          "Strict-Transport-Security", "Forwarded", "X-Forwarded-For", "X-Forwarded-Proto",
-                          cache_header, client_header, report_header, grant_header, distribution::blob_header,
-                          distribution::blob_size_header, distribution::blob_repository_header});
+  return is_one_of(name, {"Connection",
+                          "Keep-Alive",
+                          "Proxy-Connection",
+                          "Proxy-Authorization",
+                          "TE",
+                          "Trailer",
+                          "Transfer-Encoding",
+                          "Upgrade",
+                          "Content-Length",
+                          "Host",
+                          "Expect",
+                          "Date",
+                          "Strict-Transport-Security",
+                          "Forwarded",
+                          "X-Forwarded-For",
+                          "X-Forwarded-Proto",
+                          cache_header,
+                          client_header,
+                          report_header,
+                          grant_header,
+                          distribution::blob_header,
+                          distribution::blob_size_header,
+                          distribution::blob_repository_header});
 }
 
 }  // namespace

@@ -20,7 +20,7 @@
 
 namespace hansa::cache {
 
-inline constexpr std::size_t max_fills = 128;         // Concurrent downloads into the cache, for each kind of source.
+inline constexpr std::size_t max_fills = 128;          // Concurrent downloads into the cache, for each kind of source.
 inline constexpr std::size_t max_pass_throughs = 256;  // Each needs about a third of a MiB.
 // How long a read of a range waits for the whole blob. The download continues afterwards.
 inline constexpr io::Duration range_wait = std::chrono::seconds(10);

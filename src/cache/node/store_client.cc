@@ -37,7 +37,7 @@ Result<void> check_verdict(const http::ClientResponse& response, const Server& s
                       "the registry refuses the credential of this cache node, because it is wrong or has been "
                       "revoked; get a new join URL with hansa cache create");
   }
-  if (response.status == 413 || response.status == 429 || response.status == 431) return {};
+  if (response.status / 100 == 4 && response.status != 401 && response.status != 404) return {};
   const std::string what = store.url() + " answered with status " + std::to_string(response.status);
   if (response.status == 503) return make_error(ErrorCode::unavailable, what);
   return make_error(ErrorCode::ambiguous, what + ", but not as a store node that supports cache nodes");
