@@ -48,6 +48,17 @@ export interface Voter {
   applied?: number;
 }
 
+export interface CacheNode {
+  site: string;
+  url: string;
+  credential: string;
+  version: string;
+  cache_bytes: number;
+  cache_limit: number;
+  hits: number;
+  misses: number;
+}
+
 /** Bytes per second, oldest first. Null is an unknown sample. */
 export type Samples = (number | null)[];
 
@@ -56,6 +67,7 @@ export interface ClusterStatus {
   self: string;
   revision?: number;
   members: Member[];
+  cache_nodes?: CacheNode[];
   degraded?: string[];
   drift?: { rule: string; groups: string[][] }[];
   layout?: { number?: number; members?: string[]; write_copies?: number };

@@ -7,6 +7,7 @@ import { useInterval, useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
 import { aliveText, isSingle, nameOf } from '../../model/cluster';
 import { clusterOnly, prefix } from '../../settings';
+import { CacheNodes } from './CacheNodes';
 import { ClusterTiles } from './ClusterTiles';
 import { MemberTable } from './MemberTable';
 import { Metadata } from './Metadata';
@@ -100,6 +101,7 @@ export function Members() {
           <Alarms status={status} />
           <ClusterTiles status={status} />
           <MemberTable status={status} />
+          {status.cache_nodes && <CacheNodes nodes={status.cache_nodes} />}
           <Throughput status={status} />
           {!status.bucket && <Replication status={status} />}
           <Metadata status={status} />
