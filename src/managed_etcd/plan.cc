@@ -1,6 +1,7 @@
 #include "managed_etcd/plan.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/mutant.h"
 #include "catalog/plan/addresses.h"
@@ -105,6 +106,43 @@ bool may_add(const ClusterState& cluster, const RegistrationEntry& registration)
   return std::ranges::none_of(cluster.voters, own);
 }
 
+// Returns the number of voters that would fail together with `id`, not counting its own.
+std::size_t zone_neighbors(const ClusterState& cluster, const std::string& id) {
+  const VoterNode* node = node_of(cluster, id);
+  if (node == nullptr || node->zone.empty()) return 0;
+  const auto is_neighbor = [&](const Voter& voter) {
+    const VoterNode* other = node_of(cluster, owner_of(cluster, voter));
+    return !voter.learner && other != nullptr && other != node && other->zone == node->zone;
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(cluster.voters, is_neighbor));
+}
+
+// Returns the last voter of the zones with the most voters. There must be a voter.
+const Voter& most_crowded(const ClusterState& cluster) {
+  const Voter* found = &cluster.voters.front();
+  const auto neighbors = [&](const Voter& voter) { return zone_neighbors(cluster, owner_of(cluster, voter)); };
+  for (const auto& voter : cluster.voters) {
+    if (neighbors(voter) >= neighbors(*found)) found = &voter;
+  }
+  return *found;
+}
+
+// Returns the registration that should be granted next, or null if no node is waiting.
+const RegistrationEntry* next_to_add(const ClusterState& cluster) {
+  const auto rank = [&](const RegistrationEntry& one) { return std::pair(zone_neighbors(cluster, one.node), one.mod); };
+  const RegistrationEntry* next = nullptr;
+  for (const auto& registration : cluster.registrations) {
+    if (may_add(cluster, registration) && (next == nullptr || rank(registration) < rank(*next))) next = &registration;
+  }
+  return next;
+}
+
+// Returns true if exchanging a voter for the node of `waiting` would spread the voters better over the zones.
+bool improves_zones(const ClusterState& cluster, const RegistrationEntry* waiting) {
+  if (waiting == nullptr || cluster.voters.empty()) return false;
+  return zone_neighbors(cluster, waiting->node) < zone_neighbors(cluster, owner_of(cluster, most_crowded(cluster)));
+}
+
 bool has_reached(const ClusterState& cluster, std::uint64_t bytes, double fraction) {
   return static_cast<double>(bytes) >= fraction * static_cast<double>(cluster.quota);
 }
@@ -169,20 +207,17 @@ VoterStep membership_step(const ClusterState& cluster) {
   const std::size_t voters = count_voters(cluster);
   const auto replaceable = [&](const Voter& voter) { return is_replaceable(cluster, voter); };
   const auto dead = static_cast<std::size_t>(std::ranges::count_if(cluster.voters, replaceable));
-  if (voters < cluster.wanted + std::min<std::size_t>(dead, 1)) {
-    const RegistrationEntry* next = nullptr;
-    for (const auto& registration : cluster.registrations) {
-      if (may_add(cluster, registration) && (next == nullptr || registration.mod < next->mod)) next = &registration;
-    }
-    if (next != nullptr) return add_step(cluster, *next);
-  }
+  const bool all_answer = std::ranges::all_of(cluster.voters, &Voter::responding);
+  const RegistrationEntry* next = next_to_add(cluster);
+  if (next != nullptr && voters < cluster.wanted + std::min<std::size_t>(dead, 1)) return add_step(cluster, *next);
+  if (voters == cluster.wanted && all_answer && improves_zones(cluster, next)) return add_step(cluster, *next);
   if (voters <= cluster.wanted) return {};
   for (const auto& voter : cluster.voters) {
     if (replaceable(voter) && may_remove(cluster, voter)) return removal_of(voter);
   }
   // An even number of voters tolerates no more failures than one voter fewer.
-  const bool all_answer = std::ranges::all_of(cluster.voters, &Voter::responding);
-  if (all_answer && may_remove(cluster, cluster.voters.back())) return removal_of(cluster.voters.back());
+  const Voter& surplus = most_crowded(cluster);
+  if (all_answer && may_remove(cluster, surplus)) return removal_of(surplus);
   return {};
 }
 
@@ -199,6 +234,8 @@ std::vector<std::string> degraded(const ClusterState& cluster) {
   if (voters < cluster.wanted) {
     out.push_back(std::to_string(voters) + " of " + std::to_string(cluster.wanted) +
                   " configured etcd voters are present; with fewer than three, the loss of one stops writes");
+  } else if (improves_zones(cluster, next_to_add(cluster))) {
+    out.emplace_back("the etcd voters are not spread over the zones yet; one is moved while all of them respond");
   }
   for (const auto& voter : cluster.voters) {
     const std::string owner = owner_of(cluster, voter);

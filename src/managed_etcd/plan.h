@@ -13,8 +13,11 @@
 //  - The member of a permanently removed node is removed.
 //  - The voter of a dead node is replaced if another node is waiting: at once if a live node has its address, and
 //    otherwise after a long time. It is removed first, because etcd adds no member while a voter is unreachable.
-//  - A surplus voter is removed once all voters respond.
-//  - A learner that has not responded for a long time is removed, and the node that has waited longest is added next.
+//  - A surplus voter is removed once all voters respond, from the zone that has the most voters.
+//  - If a waiting node's zone has at least two voters fewer than another zone, the node is added while all voters
+//    respond. The previous rule then removes a voter, so the voters spread over the zones and never become fewer.
+//  - A learner that has not responded for a long time is removed.
+//  - The next node to be added is from the zone with the fewest voters, and among those it has waited longest.
 //  - A cluster of two nodes stays at two voters and is reported as degraded.
 //  - If all voters respond and no other step is due, databases are defragmented one at a time, the leader's last. etcd
 //    compares the file size with its quota, and Hansa rejects pushes before that quota is reached.
@@ -56,6 +59,7 @@ struct VoterNode {  // A node of the Hansa cluster.
   bool gone = false;
   bool dead_too_long = false;  // Whether it has been dead for longer than the repair delay.
   std::string address = {};    // Its peer address.
+  std::string zone = {};       // Empty if it has none, in which case it shares a zone with no other node.
 };
 
 // The input of the planner.

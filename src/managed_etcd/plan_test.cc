@@ -20,6 +20,7 @@ struct Machine {
   bool wiped = false;        // Whether its etcd data is lost.
   std::uint64_t member = 0;  // The member id of its running etcd; 0 if none is running.
   int down_for = 0;
+  std::string zone;
 };
 
 // A model of a cluster that changes through planner steps and injected faults.
@@ -84,8 +85,12 @@ class World {
     cluster_.leader_applied = 1'000'000;
     cluster_.nodes.clear();
     for (const auto& [name, machine] : machines_) {
-      cluster_.nodes.push_back(
-          {.id = name, .active = true, .alive = machine.up, .gone = false, .dead_too_long = machine.down_for > 5});
+      cluster_.nodes.push_back({.id = name,
+                                .active = true,
+                                .alive = machine.up,
+                                .gone = false,
+                                .dead_too_long = machine.down_for > 5,
+                                .zone = machine.zone});
     }
   }
 
@@ -217,6 +222,38 @@ TEST(VoterPlan, DeadVoterIsReplacedBySpareNode) {
   world.settle();
   EXPECT_EQ(world.voters(), 3U);
   EXPECT_EQ(world.answering(), 3U);
+}
+
+std::multiset<std::string> zones_of_voters(World& world) {
+  std::multiset<std::string> zones;
+  for (const Voter& voter : world.cluster().voters) zones.insert(world.machine(voter.name).zone);
+  return zones;
+}
+
+TEST(VoterPlan, VotersSpreadOverZonesWithoutBecomingFewer) {
+  const std::multiset<std::string> one_each{"a", "b", "c"};
+  World world(1, 7, 3);
+  world.settle();
+  int number = 0;
+  for (const char* zone : {"a", "a", "a", "b", "b", "c", "c"})
+    world.machine("n" + std::to_string(number++)).zone = zone;
+  world.run_nodes();
+  ASSERT_EQ(zones_of_voters(world).count("a"), 3U);
+  EXPECT_EQ(degraded(world.cluster()).size(), 1U);
+  for (int round = 0; round < 30; ++round) {
+    world.settle(1);
+    ASSERT_GE(world.answering(), 3U);
+  }
+  EXPECT_EQ(zones_of_voters(world), one_each);
+  EXPECT_TRUE(degraded(world.cluster()).empty());
+
+  world.machine("n5").up = world.machine("n6").up = false;
+  world.settle();
+  world.expect_healthy(1);
+  EXPECT_EQ(next_step(world.cluster()).kind, Kind::none) << "two zones cannot be used better";
+  world.restart_all();
+  world.settle();
+  EXPECT_EQ(zones_of_voters(world), one_each);
 }
 
 // The successor of a destroyed machine has the same address, and the removed node's registration still exists.

@@ -203,7 +203,8 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
                                .alive = alive.has_value(),
                                .gone = node.record.state == catalog::NodeState::gone,
                                .dead_too_long = now - since > repair_delay,
-                               .address = node.record.addresses.peer});
+                               .address = node.record.addresses.peer,
+                               .zone = node.record.attributes.zone});
     }
   }
   const MutexLock guard(mutex_);
