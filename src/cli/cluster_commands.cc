@@ -14,6 +14,7 @@
 #include "cli/help.h"
 #include "cli/mirrors.h"
 #include "cli/offline_node.h"
+#include "cli/placement_output.h"
 #include "io/asio/posix_disk.h"
 #include "server/data_directory.h"
 
@@ -160,6 +161,11 @@ void print_storing_members(const nlohmann::json& status) {
                     alive ? missing_text(member) : "unknown", text(member, "version"), text(member, "url")});
   }
   print_rows(rows);
+  const auto shares = placement_rows(status);
+  if (shares.empty()) return;
+  std::printf("\n");
+  for (const std::string& line : placement_lines(status)) std::printf("%s\n", line.c_str());
+  print_rows(shares);
 }
 
 // Prints how far an upgrade has come. A server of an earlier version reports no format.
@@ -360,14 +366,17 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.checkpoint = add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
   out.raise_format =
       add("raise-format", "End an upgrade by switching to this version's newest format", raise_format_help);
+  out.replicas = add("replicas", "Change how many members store each blob", replicas_help);
+  out.replicas->add_option("COUNT", out.count, "A number from 2 to 16, or \"all\"")->required();
   for (auto* command : {out.init, out.status, out.may_stop}) command->add_flag("--json", out.json, "Print JSON");
   out.backup->add_option("FILE", out.file, "Backup file")->required();
   out.restore->add_option("FILE", out.file, "Backup file; on a bucket, a checkpoint's name or \"latest\"")->required();
   for (auto* command : {out.drain, out.undrain, out.forget})
     command->add_option("MEMBER", out.member, "Name or id of the member, as in `hansa cluster status`")->required();
   out.may_stop->add_option("MEMBER", out.member, "Name or id of the member (default: this member)");
-  for (auto* command : {out.may_stop, out.init, out.status, out.drain, out.undrain, out.forget, out.token,
-                        out.clear_alarm, out.backup, out.restore, out.recover, out.checkpoint, out.raise_format})
+  for (auto* command :
+       {out.may_stop, out.init, out.status, out.drain, out.undrain, out.forget, out.token, out.clear_alarm, out.backup,
+        out.restore, out.recover, out.checkpoint, out.raise_format, out.replicas})
     config(command);
   out.mirrors = app.add_subcommand("mirrors", "Print a client configuration that lists all members as mirrors");
   out.mirrors->footer(mirrors_help);
@@ -392,6 +401,7 @@ int run_cluster_command(ClusterArguments arguments) {
   if (offline && config->storage.bucket) return run_on_bucket(arguments, *config);
   if (arguments.checkpoint->parsed()) return show_answer(*config, "cluster checkpoint");
   if (arguments.raise_format->parsed()) return show_answer(*config, "cluster raise-format");
+  if (arguments.replicas->parsed()) return show_answer(*config, "cluster replicas " + arguments.count);
   if (arguments.init->parsed()) return run_init(arguments, *config);
   if (arguments.restore->parsed()) return print_notes(restore_cluster(*config, absolute(arguments.file)));
   if (arguments.recover->parsed()) return print_notes(recover_cluster(*config));

@@ -24,11 +24,13 @@ struct ClusterArguments {
   CLI::App* recover = nullptr;
   CLI::App* checkpoint = nullptr;
   CLI::App* raise_format = nullptr;
+  CLI::App* replicas = nullptr;
   CLI::App* mirrors = nullptr;
   std::string config;
   std::string root;
   std::string member;
-  std::string file;  // Backup file, or the name of a checkpoint.
+  std::string count;  // For replicas: a number or "all".
+  std::string file;   // Backup file, or the name of a checkpoint.
   bool json = false;
   std::string format;  // For mirrors: "containerd" or "podman".
   std::string name;    // For mirrors: the registry name in image references.

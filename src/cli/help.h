@@ -181,6 +181,14 @@ Examples:
   hansa cluster may-stop config.json && systemctl restart hansa
   hansa cluster may-stop node3.example config.json)";
 
+inline constexpr const char* replicas_help =
+    R"(The cluster keeps serving while it copies or removes blobs; `hansa cluster status` shows the progress.
+If all members have cluster.replicas in their configuration, change it there instead.
+
+Examples:
+  hansa cluster replicas 3 config.json
+  hansa cluster replicas all config.json)";
+
 inline constexpr const char* token_help = R"(Keep the URL secret, because any machine can join with it.
 
 Example:

@@ -2,9 +2,11 @@
 
 #include <arpa/inet.h>
 
+#include <algorithm>
 #include <set>
 
 #include "catalog/records/reader_record.h"
+#include "cluster/placement/replicas_text.h"
 #include "config/units.h"
 
 namespace hansa::config {
@@ -168,6 +170,50 @@ void read_backfill_limits(const Reader& in, Cluster& out, Problems& problems) {
   }
 }
 
+void read_zone_and_weight(const Reader& in, ClusterPlacement& out, Problems& problems) {
+  constexpr std::size_t max_zone_length = 63;  // As for a label in Kubernetes.
+  const auto allowed = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
+           c == '.';
+  };
+  out.zone = in.text("cluster.node.zone");
+  if (out.zone.size() > max_zone_length || !std::ranges::all_of(out.zone, allowed)) {
+    problems.error("cluster.node.zone", "must have at most 63 letters, digits, dots, hyphens and underscores");
+  }
+  const std::int64_t weight = in.integer("cluster.node.weight");
+  if (weight < catalog::min_weight || weight > catalog::max_weight) {
+    problems.error("cluster.node.weight", "must be 1 to " + std::to_string(catalog::max_weight) + ", not " +
+                                              std::to_string(weight) + "; to empty a member, drain it");
+  } else {
+    out.weight = static_cast<std::uint32_t>(weight);
+  }
+}
+
+std::uint64_t read_cluster_size(const Reader& in, const std::string& path, Problems& problems) {
+  const auto size = parse_size(in.text(path));
+  if (!size) problems.error(path, "must be a size such as 10GiB, or 0");
+  return size.value_or(0);
+}
+
+void read_placement(const Reader& in, ClusterPlacement& out, Problems& problems) {
+  read_zone_and_weight(in, out, problems);
+  if (const std::string replicas = in.text("cluster.replicas"); !replicas.empty()) {
+    out.replicas = cluster::parse_replicas(replicas);
+    if (!out.replicas) {
+      problems.error("cluster.replicas",
+                     "must be " + std::string(cluster::replicas_syntax) + ", not \"" + replicas + "\"");
+    }
+  }
+  out.min_free_space = read_cluster_size(in, "cluster.minFreeSpace", problems);
+  out.repair_delay = in.duration("cluster.repairDelay");
+  if (out.repair_delay < io::Duration::zero()) problems.error("cluster.repairDelay", "must not be negative");
+  out.extra_copies.max_bytes = read_cluster_size(in, "cluster.extraCopies.size", problems);
+  out.extra_copies.idle_time = in.duration("cluster.extraCopies.idleTime");
+  if (out.extra_copies.idle_time < std::chrono::seconds(1)) {
+    problems.error("cluster.extraCopies.idleTime", "must be at least 1s");
+  }
+}
+
 void read_members(const Reader& in, Cluster& out, Problems& problems) {
   out.members = in.texts("cluster.members");
   out.hash_key = in.text("cluster.hashKey");
@@ -236,6 +282,11 @@ void read_bucket_settings(const Reader& in, Cluster& out, Problems& problems) {
                    "needs durable local disks, which nodes on a bucket do not have; remove it to keep the metadata in "
                    "the bucket, or use cluster.metadata.etcd");
   }
+  for (const char* path : {"cluster.replicas", "cluster.node.zone", "cluster.node.weight", "cluster.minFreeSpace",
+                           "cluster.repairDelay", "cluster.extraCopies"}) {
+    if (!in.has(path)) continue;
+    problems.error(path, "applies only to a cluster on disks, because a bucket keeps its own replicas; remove it");
+  }
   if (in.has("cluster.route"))
     problems.warn("cluster.route", "has no effect, because every node reads the bucket itself");
   if (in.has("cluster.limits")) problems.warn("cluster.limits", "has no effect, because a bucket needs no replication");
@@ -278,6 +329,7 @@ Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& pr
     read_bucket_settings(in, out, problems);
   } else {
     check_member_secrets(in, out, problems);
+    read_placement(in, out.placement, problems);
   }
   read_route(in, out, problems);
   read_backfill_limits(in, out, problems);

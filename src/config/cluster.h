@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/remote/extra_copy_settings.h"
 #include "cluster/routing/route.h"
 #include "config/check.h"
 #include "config/reader.h"
@@ -52,6 +53,17 @@ struct ClusterDiscovery {
   bool operator==(const ClusterDiscovery&) const = default;
 };
 
+// Where blobs are stored in a cluster on disks.
+struct ClusterPlacement {
+  std::optional<std::uint64_t> replicas;  // Empty if it is not set. 0 means all.
+  std::string zone;                       // Empty if this member has none.
+  std::uint32_t weight = 100;
+  std::uint64_t min_free_space = 0;  // Bytes. 0 derives it from the size of the disk.
+  io::Duration repair_delay = std::chrono::minutes(10);
+  cluster::ExtraCopySettings extra_copies;
+  bool operator==(const ClusterPlacement&) const = default;
+};
+
 // For a node on a bucket, `url`, `peer` and `listen` have no defaults. The node finds its addresses when it starts.
 struct Cluster {
   bool configured = false;  // Whether the file has a "cluster" section.
@@ -68,6 +80,7 @@ struct Cluster {
   io::Duration max_staleness = std::chrono::hours(1);
   io::Duration read_lease{};  // 0 means that this node takes no read leases.
   cluster::Route route = cluster::Route::redirect;
+  ClusterPlacement placement;
   std::uint64_t backfill_rate = 0;                    // Bytes per second. 0 means unlimited.
   std::size_t backfill_concurrency = 4;               // Concurrent backfill transfers.
   io::Duration stop_delay = std::chrono::seconds(5);  // Time for load balancers to see /readyz fail.

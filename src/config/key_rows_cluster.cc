@@ -3,16 +3,29 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 41> cluster_rows =
+const std::array<Key, 49> cluster_rows =
   {{
     {"cluster", object, built, "", "Settings for running several nodes as one registry"},
-    {"cluster.node", object, built, "", "Addresses of this member"},
+    {"cluster.node", object, built, "", "Addresses, zone and weight of this member"},
     {"cluster.node.url", text, built, "",
      "URL at which clients reach this member, http(s)://host:port; default: from http.address and http.port"},
     {"cluster.node.peer", text, built, "",
      "Address at which other members reach this one, host:port; default: the host of url and http.port + 1"},
     {"cluster.node.listen", text, built, "",
      "IP address to bind for member traffic; default: the host of peer, or all addresses if that is a name"},
+    {"cluster.node.zone", text, built, "",
+     "Name of the rack or data center of this member; replicas and etcd voters are spread over the zones"},
+    {"cluster.node.weight", integer, built, "100",
+     "Share of the blobs that this member stores, relative to the other weights, if replicas is a number"},
+    {"cluster.replicas", text, built, "",
+     "Members that store each blob: all, or 2 to 16; applies once all members have the same value"},
+    {"cluster.minFreeSpace", text, built, "0",
+     "With a number of replicas, a member with less free space takes no new ones; 0 derives it from the disk's size"},
+    {"cluster.repairDelay", duration, built, "10m",
+     "With a number of replicas, how long a member may be down before others take over its blobs; 0 means forever"},
+    {"cluster.extraCopies", object, built, "", "Temporary copies of blobs that are pulled here and stored elsewhere"},
+    {"cluster.extraCopies.size", text, built, "10GiB", "Limit of their total size on this member; 0 keeps none"},
+    {"cluster.extraCopies.idleTime", duration, built, "10m", "How long an unused one is kept, at most"},
     {"cluster.discovery", object, built, "", "Form a cluster with a managed etcd without init or join URLs"},
     {"cluster.discovery.nodes", texts, built, "",
      "The cluster.node.peer of every node; the first creates the cluster when all report that they have none"},

@@ -139,7 +139,7 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
 void ServerMetrics::export_replication(const NodeNumbers& now) {
   set_counter("hansa_redirects_total", now.redirects, "Blob requests redirected to another member");
   set_gauge("hansa_under_replicated_blobs", now.under_replicated_blobs,
-            "Blobs that lack a replica: all while a member is down, otherwise the most that one member is missing");
+            "Blobs that lack a replica: those of members that are down, otherwise the most that one is missing");
   if (now.voters) {
     set_gauge("hansa_voters", now.voters->present, "Voters of the managed etcd");
     set_gauge("hansa_voters_responding", now.voters->responding,
@@ -161,6 +161,16 @@ void ServerMetrics::export_replication(const NodeNumbers& now) {
               "Bytes fetched from other members by background replication");
   set_counter("hansa_fetched_blobs_total", blobs.fetched, "Blobs fetched from other members for any reason");
   set_counter("hansa_fetched_bytes_total", blobs.fetched_bytes, "Blob bytes fetched from other members for any reason");
+  const PlacementNumbers& placement = now.placement;
+  set_gauge("hansa_replicas", placement.replicas, "Members that store each blob; 0 means all");
+  set_gauge("hansa_unavailable_blobs", placement.unavailable_blobs, "Blobs that only members which are down store");
+  set_gauge("hansa_assigned_bytes", placement.assigned_bytes, "This member's share of the blobs; 0 if all store all");
+  set_gauge("hansa_surplus_bytes", placement.surplus_bytes, "Replicas that this member has yet to hand over or drop");
+  set_counter("hansa_dropped_bytes_total", placement.dropped_bytes, "Bytes of replicas dropped after their handover");
+  set_gauge("hansa_member_full", placement.full ? 1 : 0, "1 if this member takes no new replicas for lack of space");
+  set_counter("hansa_remote_read_bytes_total", placement.remote_bytes,
+              "Bytes read from other members for blobs that are not assigned to this one");
+  set_gauge("hansa_extra_copy_bytes", placement.extra_copy_bytes, "Size of the temporary copies of such blobs");
 }
 
 void ServerMetrics::export_metadata(const MetadataNumbers& store) {

@@ -53,6 +53,18 @@ struct ReplicationNumbers {
   std::uint64_t fetched_bytes = 0;     // Cumulative.
 };
 
+// Figures of a cluster on disks in which each blob is assigned to only some members.
+struct PlacementNumbers {
+  std::uint64_t replicas = 0;  // 0 means all.
+  std::uint64_t unavailable_blobs = 0;
+  std::uint64_t assigned_bytes = 0;
+  std::uint64_t surplus_bytes = 0;
+  std::uint64_t dropped_bytes = 0;  // Cumulative.
+  std::uint64_t remote_bytes = 0;   // Cumulative.
+  std::uint64_t extra_copy_bytes = 0;
+  bool full = false;
+};
+
 // The voters of a managed etcd, without learners.
 struct VoterNumbers {
   std::uint64_t wanted = 0;
@@ -149,6 +161,7 @@ struct NodeNumbers {
   bool degraded = false;                                   // Also true if `down` is.
   bool down = false;
   std::uint64_t under_replicated_blobs = 0;
+  PlacementNumbers placement = {};
   std::optional<VoterNumbers> voters = std::nullopt;
   std::optional<std::uint64_t> snapshot_age = std::nullopt;       // In seconds. Set if periodic snapshots are enabled.
   std::map<std::string, std::int64_t> certificate_expiries = {};  // Seconds since 1970, by the certificate's use.

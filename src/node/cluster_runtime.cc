@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "catalog/internal_repository.h"
+#include "cluster/placement/free_space.h"
+#include "cluster/placement/replicas_text.h"
 #include "io/wait.h"
 
 namespace hansa::node {
@@ -10,6 +13,12 @@ namespace {
 
 constexpr io::Duration max_lease_wait = std::chrono::seconds(10);  // How long `forget` waits for a lease to expire.
 constexpr io::Duration lease_poll_interval = std::chrono::milliseconds(200);
+
+// All repositories share one blob store on disks, so the plane needs no particular one.
+io::Task<registry::BlobPlane::Opened> open_manifest_body(registry::BlobPlane* plane, oci::Digest digest) {
+  const oci::RepositoryName repository = catalog::internal_repository();
+  co_return co_await plane->open(repository, digest);
+}
 
 }  // namespace
 
@@ -43,12 +52,11 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance&
                                          .log = parts_.ports.log};
   replication_ = std::make_unique<cluster::BlobReplication>(shared, options);
   replication_->run(scope);
+  attach_remote_blobs();
   heartbeats_ = std::make_unique<cluster::HeartbeatMonitor>(*parts_.ports.peers, *members_, parts_.ports.clock);
   watch_ = std::make_unique<cluster::MemberWatch>(*members_, *heartbeats_, parts_.ports.log);
-  blob_counter_ = std::make_unique<cluster::BlobCounter>(parts_.catalog, parts_.ports.clock, [this] {
-    const MemberCount count = count_members();
-    return count.alive < count.all;
-  });
+  blob_counter_ =
+      std::make_unique<cluster::BlobCounter>(parts_.catalog, parts_.ports.clock, [this] { return down_members(); });
   relays_ = std::make_unique<cluster::Relays>(cluster::Relays::Ports{.peers = *parts_.ports.peers,
                                                                      .replication = *replication_,
                                                                      .heartbeats = *heartbeats_,
@@ -59,7 +67,8 @@ void ClusterRuntime::attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance&
   client_urls_ = std::make_unique<cluster::ClientUrlMonitor>(cluster::ClientUrlMonitor::Ports{
       .members = *members_, .heartbeats = *heartbeats_, .clock = parts_.ports.clock, .log = parts_.ports.log});
   redirect_selector_ = std::make_unique<cluster::RedirectSelector>(*members_, *heartbeats_, *client_urls_,
-                                                                   parts_.ports.clock, parts_.options.cluster->route);
+                                                                   parts_.ports.clock, parts_.options.cluster->route,
+                                                                   parts_.options.cluster->extra_copies.max_bytes);
   exchange_ = std::make_unique<ViewExchange>(parts_.ports.disk, parts_.ports.random, parts_.ports.log,
                                              *parts_.ports.peers, *members_, parts_.store, parts_.options.root);
   cluster::Replicator::Ports ports{.store = parts_.store,
@@ -99,8 +108,24 @@ cluster::ReplicationProgress ClusterRuntime::repair() const {
   return progress;
 }
 
-void ClusterRuntime::attach_maintenance(maintenance::Ports& ports) {
-  ports.open_body = [this](oci::Digest digest) { return replication_->fetcher().fetch(std::move(digest)); };
+void ClusterRuntime::attach_remote_blobs() {
+  const Ports& ports = parts_.ports;
+  const io::DiskSpace space = ports.disk.space(parts_.options.root).value_or(io::DiskSpace());
+  const std::uint64_t min_free = cluster::effective_min_free(space, parts_.options.cluster->min_free_space);
+  remote_blobs_ = std::make_unique<cluster::RemoteBlobs>(
+      cluster::RemoteBlobs::Ports{.peers = *ports.peers,
+                                  .selector = replication_->selector(),
+                                  .cache = {ports.disk, ports.clock, ports.random, ports.log}},
+      // No repository of an imported layout can have this name.
+      cluster::RemoteBlobs::Options{.self = parts_.identity.node,
+                                    .directory = parts_.options.root + "/_copies",
+                                    .copies = parts_.options.cluster->extra_copies,
+                                    .min_free_space = min_free,
+                                    .verify_every = parts_.options.verify_every});
+}
+
+void ClusterRuntime::attach_maintenance(maintenance::Ports& ports, registry::BlobPlane& plane) {
+  ports.open_body = [&plane](oci::Digest digest) { return open_manifest_body(&plane, std::move(digest)); };
   ports.absent = [this](const oci::Digest& digest) { replicator_->note_absent(digest); };
 }
 
@@ -114,7 +139,8 @@ std::unique_ptr<registry::BlobPlane> ClusterRuntime::make_plane(catalog::Catalog
                                               .blobs = blobs,
                                               .replication = *replication_,
                                               .relays = *relays_,
-                                              .redirects = *redirect_selector_});
+                                              .redirects = *redirect_selector_,
+                                              .remote = remote_blobs_.get()});
 }
 
 void ClusterRuntime::serve(registry::RegistryService& registry, cluster::PeerDispatch verbs) {
@@ -144,7 +170,18 @@ std::optional<std::string> ClusterRuntime::address_of(const io::NodeId& id) cons
   return member->record.addresses.peer;
 }
 
+void ClusterRuntime::update_rules(const std::map<std::string, std::string>& changes) {
+  driver_->update_settings(changes);
+  const auto replicas = changes.find(std::string(cluster::replicas_rule));
+  if (scope_ == nullptr || replicas == changes.end() || replicas->second.empty()) return;
+  replica_setting_.follow_configuration(*scope_);
+}
+
 void ClusterRuntime::run(io::TaskScope& scope) {
+  scope_ = &scope;
+  if (parts_.options.cluster->rules.contains(std::string(cluster::replicas_rule)))
+    replica_setting_.follow_configuration(scope);
+  remote_blobs_->run(scope);
   driver_->run(scope);
   replicator_->run(scope);
   placement_->run(scope);
@@ -210,13 +247,18 @@ std::vector<cluster::TrafficHistory::Sample> ClusterRuntime::others() const {
   return out;
 }
 
-ClusterRuntime::MemberCount ClusterRuntime::count_members() const {
-  const auto members = members_->members();
+std::set<std::string> ClusterRuntime::down_members() const {
   const bool reachable = parts_.store.health().reachable;
-  const auto alive = std::ranges::count_if(members, [&](const auto& member) {
-    return cluster::is_alive(member.alive, watch_->responds(member.id), reachable);
-  });
-  return {.all = members.size(), .alive = static_cast<std::size_t>(alive)};
+  std::set<std::string> down;
+  for (const auto& member : members_->members()) {
+    if (!cluster::is_alive(member.alive, watch_->responds(member.id), reachable)) down.insert(member.id.value());
+  }
+  return down;
+}
+
+ClusterRuntime::MemberCount ClusterRuntime::count_members() const {
+  const std::size_t all = members_->members().size();
+  return {.all = all, .alive = all - std::min(all, down_members().size())};
 }
 
 // ---- for the operator -------------------------------------------------------------------------------------------
@@ -230,7 +272,7 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
     member.state.alive = cluster::is_alive(member.state.alive, !member.silent, health.reachable);
   }
   input.metadata_writable = health.reachable && !health.out_of_space;
-  input.referenced_blobs = blob_counter_->count();
+  input.blobs = blob_counter_->count();
   if (parts_.options.cluster->voters) {
     auto summary = parts_.options.cluster->voters();
     input.voters = std::move(summary.json);
@@ -242,6 +284,8 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   if (!health.alarm.empty()) input.also_degraded.push_back("the metadata store has an active alarm: " + health.alarm);
   if (health.out_of_space)
     input.also_degraded.emplace_back("the metadata store is nearly full, so pushes are rejected");
+  if (std::string problem = replica_setting_.problem(); !problem.empty())
+    input.also_degraded.push_back(std::move(problem));
   add_routing_status(input);
   const auto replication = replicator_->progress();
   const nlohmann::json metadata = {{"reachable", health.reachable},
@@ -336,6 +380,7 @@ io::Task<Result<std::string>> ClusterRuntime::operation(std::string verb, std::s
     HANSA_CO_CHECK(co_await parts_.store.clear_alarm());
     co_return std::string("cleared the alarm on this node");
   }
+  if (verb == "replicas") co_return co_await replica_setting_.set(std::move(member));
   if (verb != "may-stop" && verb != "drain" && verb != "undrain" && verb != "forget") {
     co_return make_error(ErrorCode::unsupported, Subject::request, "unknown cluster operation \"" + verb + "\"");
   }

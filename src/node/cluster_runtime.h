@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "cluster/membership/member_driver.h"
@@ -18,6 +19,8 @@
 #include "cluster/membership/members.h"
 #include "cluster/peer_dispatch.h"
 #include "cluster/placement/placement_service.h"
+#include "cluster/placement/replica_setting.h"
+#include "cluster/remote/remote_blobs.h"
 #include "cluster/replication/blob_replication.h"
 #include "cluster/replication/replicator.h"
 #include "cluster/status/blob_counter.h"
@@ -63,13 +66,13 @@ class ClusterRuntime {
     if (placement_) placement_->note_receipt(digest);
   }
   // Lets garbage collection and scrubs use the replicas on other members.
-  void attach_maintenance(maintenance::Ports& ports);
+  void attach_maintenance(maintenance::Ports& ports, registry::BlobPlane& plane);
   cluster::ReplicationProgress repair() const;
   registry::ClusterDependencies registry_parts();
   std::unique_ptr<registry::BlobPlane> make_plane(catalog::Catalog& catalog, blob::BlobStore& blobs);
   void serve(registry::RegistryService& registry, cluster::PeerDispatch verbs);  // Adds its own to `verbs`.
   // See Node::update_rules().
-  void update_rules(const std::map<std::string, std::string>& changes) { driver_->update_settings(changes); }
+  void update_rules(const std::map<std::string, std::string>& changes);
   void run(io::TaskScope& scope);
   // See Node::begin_shutdown().
   void begin_shutdown() { heartbeats_->begin_shutdown(); }
@@ -90,6 +93,7 @@ class ClusterRuntime {
                                   .bytes = replication_->fetcher().fetched_bytes()}
                         : Fetched();
   }
+  const cluster::RemoteBlobs* remote_blobs() const { return remote_blobs_.get(); }  // Null until attach_blobs().
   std::uint64_t redirects() const { return redirect_selector_ ? redirect_selector_->redirects() : 0; }
   std::uint64_t view_differences() const { return exchange_ ? exchange_->differences() : 0; }
   // Returns false if this node is draining or is no longer a member. Call it after serve().
@@ -98,7 +102,12 @@ class ClusterRuntime {
   io::Task<Result<std::string>> operation(std::string verb, std::string member);
 
  private:
-  explicit ClusterRuntime(Parts parts) : parts_(parts), layout_task_(parts.store, parts.catalog, "layout") {}
+  explicit ClusterRuntime(Parts parts)
+      : parts_(parts),
+        layout_task_(parts.store, parts.catalog, "layout"),
+        replica_setting_(parts.catalog, parts.ports.log) {}
+  void attach_remote_blobs();
+  std::set<std::string> down_members() const;
   catalog::AliveRecord load();
   std::optional<std::string> address_of(const io::NodeId& id) const;
   std::vector<cluster::TrafficHistory::Sample> others() const;
@@ -111,9 +120,11 @@ class ClusterRuntime {
 
   Parts parts_;
   jobs::TaskLeader layout_task_;
+  cluster::ReplicaSetting replica_setting_;
   std::unique_ptr<cluster::Members> members_;
   std::unique_ptr<cluster::MemberDriver> driver_;
   std::unique_ptr<cluster::BlobReplication> replication_;
+  std::unique_ptr<cluster::RemoteBlobs> remote_blobs_;
   std::unique_ptr<cluster::HeartbeatMonitor> heartbeats_;
   std::unique_ptr<cluster::MemberWatch> watch_;
   std::unique_ptr<cluster::BlobCounter> blob_counter_;
@@ -126,6 +137,7 @@ class ClusterRuntime {
   std::unique_ptr<DrainDriver> drain_;
   std::unique_ptr<TrafficWatch> traffic_;  // Null without Ports::traffic.
   registry::RegistryService* registry_ = nullptr;
+  io::TaskScope* scope_ = nullptr;  // Null until run().
   std::string boot_;
 };
 

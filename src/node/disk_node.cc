@@ -217,7 +217,7 @@ void DiskNode::start_maintenance() {
                            .log = ports_.log,
                            .expire_uploads = [registry = registry_.get()] { return registry->expire_uploads(); },
                            .may_sweep = [this] { return may_delete_blobs(); }};
-  if (cluster_) cluster_->attach_maintenance(ports);
+  if (cluster_) cluster_->attach_maintenance(ports, *plane_);
   maintenance::Options options = maintenance_options();
   // In a cluster, other members advance the GC clock while this one is down.
   if (!cluster_) options.measured = std::chrono::milliseconds(identity_.measured_ms);

@@ -36,6 +36,10 @@ void DiskNode::add_status(Status& status) {
   const auto fetched = cluster_->fetched();
   status.fetched_blobs = fetched.blobs;
   status.fetched_bytes = fetched.bytes;
+  if (const cluster::RemoteBlobs* remote = cluster_->remote_blobs()) {
+    status.remote_bytes = remote->received_bytes();
+    status.extra_copy_bytes = remote->copy_bytes();
+  }
   const auto count = cluster_->count_members();
   status.members = count.all;
   status.members_alive = count.alive;

@@ -21,6 +21,7 @@
 #include "blob/store.h"
 #include "bucket/storage.h"
 #include "catalog/catalog.h"
+#include "cluster/remote/extra_copy_settings.h"
 #include "cluster/replication/replicator.h"
 #include "cluster/routing/route.h"
 #include "cluster/routing/url_prober.h"
@@ -123,6 +124,7 @@ struct ClusterOptions {
   io::Duration max_staleness = std::chrono::hours(1);
   read_lease::Settings read_lease = {};
   cluster::Route route = cluster::Route::redirect;
+  cluster::ExtraCopySettings extra_copies = {};
   std::uint64_t backfill_rate = 0;  // The backfill limit in bytes per second. 0 means no limit.
   std::size_t backfill_concurrency = cluster::default_backfill_concurrency;  // The number of concurrent backfills.
   std::map<std::string, std::string> rules;        // Hashes of the settings that must match on all members, by name.
@@ -182,7 +184,7 @@ struct MirrorOptions {
 // intact replicas.
 inline constexpr std::size_t max_quarantined_in_cluster = 100;
 // Bytes of disk space that uploads must leave free if Hansa manages etcd. etcd allocates 64 MB at a time for its log
-// and exits if that fails. All members store the same blobs, so all etcd members would fail together.
+// and exits if that fails. The disks of a cluster fill at the same pace, so all etcd members would fail together.
 inline constexpr std::uint64_t managed_etcd_headroom = 256 * MiB;
 
 struct Options {
@@ -249,6 +251,8 @@ struct Status {
   cluster::ReplicationProgress repair;        // Meaningful on cluster members.
   std::uint64_t fetched_blobs = 0;            // Blobs fetched from other members.
   std::uint64_t fetched_bytes = 0;
+  std::uint64_t remote_bytes = 0;      // Bytes read from other members for blobs that are not assigned to this one.
+  std::uint64_t extra_copy_bytes = 0;  // The current size of the extra copies.
   std::optional<read_lease::Statistics> read_leases;  // Set if the metadata store is remote.
   std::optional<bucket::StorageStats> bucket;         // Set on a bucket.
   std::optional<meta::log::LogStatus> log;            // Set if the metadata is in a commit log.
@@ -258,6 +262,9 @@ struct Status {
 struct HealthSummary {
   cluster::Health health = cluster::Health::down;
   std::uint64_t under_replicated_blobs = 0;
+  std::uint64_t replicas = 0;  // See catalog::ClusterLayout. The remaining fields need a number of replicas.
+  std::uint64_t unavailable_blobs = 0;
+  std::uint64_t assigned_bytes = 0;  // Of this node.
 };
 
 class Node {
@@ -313,7 +320,7 @@ class Node {
   // Runs "drain ID", "undrain ID", "forget ID", "may-stop [ID]" or "clear-alarm". Returns a message for the operator,
   // or JSON for "may-stop". ID may also be a member's name (cluster/membership/member_names.h). A node on a
   // bucket cannot drain, but also runs "checkpoint", "raise-format", and "adopt" and "remove-originals"
-  // (adoption/adoption.h), whose messages have several lines.
+  // (adoption/adoption.h), whose messages have several lines. For "replicas", `id` is the new number or "all".
   virtual io::Task<Result<std::string>> cluster_operation(std::string verb, std::string id) = 0;
   // Runs one garbage collection cycle now, in addition to the periodic ones.
   virtual io::Task<Result<void>> collect() = 0;

@@ -254,7 +254,12 @@ io::Task<Result<std::string>> NodeBase::cluster_status() {
 HealthSummary NodeBase::health() {
   const auto input = collect_status();
   if (!input) return {};
-  return {.health = cluster::health_of(*input), .under_replicated_blobs = cluster::under_replicated_blobs(*input)};
+  const auto share = input->blobs.shares.find(input->self);
+  return {.health = cluster::health_of(*input),
+          .under_replicated_blobs = cluster::under_replicated_blobs(*input),
+          .replicas = input->layout.replicas,
+          .unavailable_blobs = cluster::unavailable_blobs(*input),
+          .assigned_bytes = share == input->blobs.shares.end() ? 0 : share->second.bytes};
 }
 
 Status NodeBase::status() {

@@ -58,8 +58,13 @@ io::Task<Result<std::string>> ContentLoader::read(const oci::RepositoryName& rep
   HANSA_CO_TRY(const auto reader,
                co_await plane_.open_range({.repository = repository, .digest = digest, .size = size, .length = limit}));
   std::string blob(reader->size() <= limit ? reader->size() : 0, '\0');
-  HANSA_CO_TRY(const std::size_t count, co_await reader->read(0, std::as_writable_bytes(std::span(blob))));
-  if (count < blob.size()) co_return make_error(ErrorCode::io, "the blob " + digest.text() + " is truncated");
+  // A blob that is still arriving from another member is read in pieces.
+  for (std::size_t at = 0; at < blob.size();) {
+    HANSA_CO_TRY(const std::size_t count,
+                 co_await reader->read(at, std::as_writable_bytes(std::span(blob)).subspan(at)));
+    if (count == 0) co_return make_error(ErrorCode::io, "the blob " + digest.text() + " is truncated");
+    at += count;
+  }
   co_return blob;
 }
 

@@ -24,6 +24,7 @@ bool needs_restart(const config::Config& a, const config::Config& b) {
   // A member needs the list of nodes only before it joins, so adding a node requires no restart of the others.
   config::Cluster cluster = b.cluster;
   if (cluster.discovery && a.cluster.discovery) cluster.discovery->nodes = a.cluster.discovery->nodes;
+  cluster.placement.replicas = a.cluster.placement.replicas;
   config::Auth auth = a.http.auth;
   auth.adopt_reloadable(b.http.auth);
   return !same_storage || auth != b.http.auth || a.http.rate_limits != b.http.rate_limits ||
@@ -50,7 +51,8 @@ bool auth_change_needs_restart(const config::Http& now, const config::Http& fres
 std::map<std::string, std::string> reloadable_rules(const config::Config& config) {
   auto rules = rules_of(config);
   std::map<std::string, std::string> out;
-  for (const char* name : {"http.accessControl", "extensions.sync", "extensions.events", "policies"})
+  for (const char* name :
+       {"http.accessControl", "extensions.sync", "extensions.events", "policies", "cluster.replicas"})
     out[name] = rules[name];
   return out;
 }
@@ -105,6 +107,7 @@ void Application::reload() {
         config_.http.auth.adopt_reloadable(fresh->http.auth);
       }
       hydration_.update(fresh->storage);
+      config_.cluster.placement.replicas = fresh->cluster.placement.replicas;
       config_.referenced_files = fresh->referenced_files;
       config_.log_level = fresh->log_level;
       log_.set_level(config_.log_level);

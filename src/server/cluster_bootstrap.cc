@@ -236,6 +236,12 @@ node::ClusterOptions ClusterBootstrap::options() const {
   out.max_staleness = config_.cluster.max_staleness;
   out.read_lease.span = config_.cluster.read_lease;
   out.route = config_.cluster.route;
+  const config::ClusterPlacement& placement = config_.cluster.placement;
+  out.zone = placement.zone;
+  out.weight = placement.weight;
+  out.min_free_space = placement.min_free_space;
+  out.repair_delay = placement.repair_delay;
+  out.extra_copies = placement.extra_copies;
   out.backfill_rate = config_.cluster.backfill_rate;
   out.backfill_concurrency = config_.cluster.backfill_concurrency;
   out.stop_delay = config_.cluster.stop_delay;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/placement/replicas_text.h"
 #include "config/events.h"
 #include "config/units.h"
 #include "io/asio/scheduling.h"
@@ -63,6 +64,9 @@ std::map<std::string, std::string> rules_of(const config::Config& config) {
   for (const config::SubPath& path : config.storage.sub_paths) {
     const std::string collection = std::string(path.gc ? "gc " : "no gc ") + config::format_duration(path.gc_delay);
     rules.emplace("storage.subPaths." + path.route, fingerprint(collection + " " + path.retention.canonical));
+  }
+  if (const auto replicas = config.cluster.placement.replicas) {
+    rules.emplace(cluster::replicas_rule, cluster::replicas_text(*replicas));
   }
   if (!config.cluster.etcd && !config.storage.bucket) {
     rules.emplace(managed_etcd::voters_rule, std::to_string(config.cluster.managed.voters));

@@ -240,7 +240,7 @@ void Cache::remove_file(const CacheEntry& entry) {
 std::uint64_t Cache::shortfall_now(std::uint64_t more) const {
   const auto space = ports_.disk.space(directory_);
   if (!space) return 0;
-  const std::uint64_t wanted = more + std::min(options_.min_free_bytes, space->total / 4);
+  const std::uint64_t wanted = more + options_.reserved_bytes + std::min(options_.min_free_bytes, space->total / 4);
   return wanted - std::min(wanted, space->available);
 }
 

@@ -54,7 +54,7 @@ class Cache final : public FetchStore {
   void pause(const Error& error);
   // Removes the blobs that were neither stored nor opened since the previous call.
   io::Task<void> evict_idle();
-  // Removes blobs until CacheOptions::min_free_bytes of the disk are free, because other files may have grown.
+  // Removes blobs until the disk has the free space that CacheOptions demand, because other files may have grown.
   io::Task<void> free_disk();
 
   // Return totals since the cache was created. Errors are those of the disk, and corrupt files.

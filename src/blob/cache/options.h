@@ -15,6 +15,7 @@ struct CacheOptions {
   std::size_t max_files = 100'000;
   // The cache shrinks to keep this many bytes of its disk free, but at most a quarter of the disk.
   std::uint64_t min_free_bytes = 1 * GiB;
+  std::uint64_t reserved_bytes = 0;  // It also leaves this many bytes free, whatever the size of the disk.
   io::Duration verify_every = std::chrono::hours(24);  // How long a verified chunk of a cached file is trusted.
 };
 

@@ -13,8 +13,10 @@
 
 namespace hansa::cluster {
 
-// Returns true if fewer than `min_free` bytes are free. 0 means 2% of the disk or 1 GiB, whichever is more, but at most
-// a third of it. A disk that was full needs a quarter more, so that the state does not change with every blob.
+// Returns `min_free`, or for 0 the default: 2% of the disk or 1 GiB, whichever is more, but at most a third of it.
+std::uint64_t effective_min_free(io::DiskSpace space, std::uint64_t min_free);
+// Returns true if fewer bytes than that are free. A disk that was full needs a quarter more, so that the state does not
+// change with every blob.
 bool is_disk_full(io::DiskSpace space, std::uint64_t min_free, bool was_full);
 
 class FreeSpace {

@@ -47,6 +47,7 @@ Error no_space_for_blob(const oci::Digest& digest) {
 
 io::Task<Result<std::size_t>> StoredBlobSource::read(Bytes out) {
   if (at_end()) co_return std::size_t{0};
+  out = out.first(static_cast<std::size_t>(std::min<std::uint64_t>(out.size(), end_ - offset_)));
   // Send the first chunk early, because a client of the peer may be waiting for it.
   if (!std::exchange(started_, true)) out = out.first(std::min(out.size(), blob::chunk_size));
   HANSA_CO_TRY(const std::size_t got, co_await reader_->read(offset_, out));

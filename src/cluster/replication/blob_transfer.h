@@ -1,6 +1,7 @@
 // Helpers for moving blob data between the local store and a peer. Private to this module.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,19 +24,23 @@ Error blob_unavailable(const oci::Digest& digest, const std::string& failures);
 // Returns the error for a blob that does not fit on the local disk.
 Error no_space_for_blob(const oci::Digest& digest);
 
-// Reads a stored blob from `offset` on, and verifies it chunk by chunk. Holds `permit` until it is destroyed.
+// Reads a stored blob from `offset` on, for `length` bytes unless that is 0, and verifies it chunk by chunk. Holds `permit` until it is destroyed.
 class StoredBlobSource final : public io::ByteSource {
  public:
   StoredBlobSource(std::shared_ptr<blob::BlobReader> reader, std::uint64_t offset,
-                   std::optional<io::Semaphore::Permit> permit)
-      : reader_(std::move(reader)), offset_(offset), permit_(std::move(permit)) {}
+                   std::optional<io::Semaphore::Permit> permit, std::uint64_t length = 0)
+      : reader_(std::move(reader)),
+        offset_(offset),
+        end_(length == 0 ? reader_->size() : offset + std::min(length, reader_->size() - offset)),
+        permit_(std::move(permit)) {}
   io::Task<Result<std::size_t>> read(Bytes out) override;
   std::uint64_t offset() const { return offset_; }
-  bool at_end() const { return offset_ >= reader_->size(); }
+  bool at_end() const { return offset_ >= end_; }
 
  private:
   std::shared_ptr<blob::BlobReader> reader_;
   std::uint64_t offset_;
+  const std::uint64_t end_;
   bool started_ = false;
   std::optional<io::Semaphore::Permit> permit_;
 };

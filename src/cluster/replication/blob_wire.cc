@@ -24,9 +24,10 @@ std::string encode_receipt_arguments(const oci::Digest& digest) {
 }
 
 std::string encode_get_arguments(const oci::Digest& digest, std::uint64_t offset, const GetOptions& get) {
-  return nlohmann::json{
-      {"digest", digest.text()}, {"offset", offset}, {"background", get.background}, {"distance", get.distance}}
-      .dump();
+  nlohmann::json json{
+      {"digest", digest.text()}, {"offset", offset}, {"background", get.background}, {"distance", get.distance}};
+  if (get.length != 0) json["length"] = get.length;
+  return json.dump();
 }
 
 std::string encode_put_arguments(const oci::Digest& digest, std::uint64_t size) {
@@ -50,6 +51,7 @@ Result<BlobArguments> decode_arguments(std::string_view text) {
   arguments.offset = number_in(json, "offset").value_or(0);
   arguments.size = number_in(json, "size").value_or(0);
   arguments.get.distance = number_in(json, "distance").value_or(0);
+  arguments.get.length = number_in(json, "length").value_or(0);
   arguments.get.background = flag_in(json, "background");
   return arguments;
 }

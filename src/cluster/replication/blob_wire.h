@@ -17,6 +17,8 @@ struct GetOptions {
   bool background = false;
   // The peer may serve a blob that it is still fetching if its distance is at most this (see in_flight_fetches.h).
   std::uint64_t distance = 0;
+  // The peer need not send more than this many bytes. 0 means up to the end, which older versions always assume.
+  std::uint64_t length = 0;
 };
 
 // The arguments of any blob verb. Fields that the verb does not have keep their defaults.

@@ -83,7 +83,8 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::on_get(io::PeerRequest reques
   }
   HANSA_CO_TRY(auto permit, co_await acquire_serve_permit(arguments.get, size));
   ++served_whole_;
-  auto body = std::make_shared<StoredBlobSource>(std::move(reader), arguments.offset, std::move(permit));
+  auto body =
+      std::make_shared<StoredBlobSource>(std::move(reader), arguments.offset, std::move(permit), arguments.get.length);
   co_return io::PeerResponse{.result = wire::encode_size(size), .body = std::move(body)};
 }
 

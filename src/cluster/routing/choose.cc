@@ -1,7 +1,9 @@
 #include "cluster/routing/choose.h"
 
 #include <algorithm>
+#include <functional>
 #include <limits>
+#include <tuple>
 
 namespace hansa::cluster {
 namespace {
@@ -47,6 +49,20 @@ std::optional<std::size_t> choose_source(std::span<const Source> sources, std::s
     heaviest = weight;
   }
   return best;
+}
+
+std::vector<std::size_t> choose_extra_copies(std::span<const Source> candidates, const io::NodeId& self,
+                                             const oci::Digest& digest, double pulls) {
+  const std::string key = digest.text();
+  std::vector<std::tuple<bool, std::uint64_t, std::size_t>> ranked;
+  for (std::size_t i = 0; i < candidates.size(); ++i) {
+    ranked.emplace_back(candidates[i].id == self, weight_of(key, candidates[i].id.value()), i);
+  }
+  std::ranges::sort(ranked, std::greater());
+  ranked.resize(std::min(ranked.size(), static_cast<std::size_t>(pulls / pulls_per_extra_copy)));
+  std::vector<std::size_t> chosen;
+  for (const auto& one : ranked) chosen.push_back(std::get<2>(one));
+  return chosen;
 }
 
 }  // namespace hansa::cluster

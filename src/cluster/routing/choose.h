@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "io/peer_network.h"
 #include "oci/digest.h"
@@ -23,6 +24,9 @@ inline constexpr std::uint64_t range_bucket = 16ULL * 1024 * 1024;  // bytes
 // Loads count as equal if they differ by less than this many requests of the current size.
 inline constexpr std::uint64_t load_slack = 2;
 
+// An extra copy costs one transfer, so a blob gets one for this many recent pulls through one node.
+inline constexpr double pulls_per_extra_copy = 4;
+
 struct Source {
   io::NodeId id;
   std::uint64_t load = 0;  // Bytes that the member is sending, plus bytes recently assigned to it.
@@ -33,5 +37,10 @@ std::string source_key(const oci::Digest& digest, std::uint64_t offset);
 
 // Returns the index of the source that should serve a request of `bytes` bytes, or nullopt if `sources` is empty.
 std::optional<std::size_t> choose_source(std::span<const Source> sources, std::string_view key, std::uint64_t bytes);
+
+// Returns the indexes of those `candidates` that should keep an extra copy of a blob after `pulls` recent pulls: `self`
+// first, and then by rendezvous hashing, so that all nodes ask the same members and more pulls only add to them.
+std::vector<std::size_t> choose_extra_copies(std::span<const Source> candidates, const io::NodeId& self,
+                                             const oci::Digest& digest, double pulls);
 
 }  // namespace hansa::cluster

@@ -2,8 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
-
-#include "catalog/records/member_records.h"
+#include <utility>
 
 namespace hansa::cluster {
 
@@ -28,51 +27,78 @@ void RedirectSelector::remember_redirect(std::string key, io::NodeId to, io::Mon
   recent_.insert_or_assign(std::move(key), Redirect{.to = std::move(to), .at = now});
 }
 
+bool RedirectSelector::accepts_client(const MemberState& member, const Wanted& wanted) const {
+  if (member.id == members_.self()) return true;
+  const std::string& url = member.record.addresses.client;
+  return member.alive && may_redirect_to(url, wanted.traits) && urls_.usable(member.id, url) &&
+         heartbeats_.fresh(member.id) && !heartbeats_.leaving(member.id);
+}
+
+std::vector<Source> RedirectSelector::find_sources(const MemberList& members, const catalog::Placement& placement,
+                                                   const Wanted& wanted, catalog::Revision since) {
+  const auto source_of = [this](const MemberState& member) {
+    return Source{.id = member.id, .load = heartbeats_.fresh(member.id).value_or(0)};
+  };
+  const std::vector<std::string> placed = placement.members_of(wanted.digest);
+  std::vector<Source> sources;
+  std::vector<Source> fetching;
+  for (const std::string& id : placed) {
+    const MemberState* member = members.find(io::NodeId(id));
+    if (member == nullptr || !accepts_client(*member, wanted)) continue;
+    const auto holding = placement.holding(id, member->record, member->watermark.get(), wanted.digest, since);
+    if (holding >= (placement.is_partial() ? catalog::Holding::likely : catalog::Holding::certain)) {
+      sources.push_back(source_of(*member));
+    } else if (holding == catalog::Holding::assigned && !member->load.full) {
+      fetching.push_back(source_of(*member));
+    }
+  }
+  if (!placement.is_partial()) return sources;
+  // Right after a push no watermark covers the blob. Its members must fetch it anyway, which this node need not.
+  if (sources.empty()) sources = std::move(fetching);
+  if (wanted.size > max_copy_size_) return sources;
+  const double pulls = demand_.add(wanted.digest, wanted.bytes, wanted.size, clock_.monotonic());
+  if (pulls < pulls_per_extra_copy) return sources;
+  std::vector<Source> others;
+  for (const MemberState& member : members) {
+    const bool has_room = member.record.state == catalog::NodeState::active && !member.load.full;
+    const bool known = std::ranges::find(sources, member.id, &Source::id) != sources.end();
+    if (has_room && !known && accepts_client(member, wanted)) others.push_back(source_of(member));
+  }
+  for (const std::size_t index : choose_extra_copies(others, members_.self(), wanted.digest, pulls)) {
+    sources.push_back(others[index]);
+  }
+  return sources;
+}
+
 Result<std::optional<RedirectSelector::Candidate>> RedirectSelector::choose(catalog::Snapshot& view,
                                                                             const Wanted& wanted) {
   const std::optional<Candidate> serve_locally;
   const std::uint64_t bytes = std::min(wanted.bytes, max_load_per_response);
   if (route_ != Route::redirect || bytes < min_redirect_size) return serve_locally;
-  HANSA_TRY(const auto layout, view.layout());
-  if (!layout || layout->record.members.size() < 2) return serve_locally;
+  const auto members = members_.members();
+  if (members.size() < 2) return serve_locally;
+  HANSA_TRY(const auto placement, placements_.of(view));
   HANSA_TRY(const catalog::Revision since, view.referenced_since_estimate(wanted.digest));
-  std::vector<Source> sources;
-  std::vector<std::string> urls;
-  for (const auto& member : members_.members()) {
-    const bool self = member.id == members_.self();
-    if (!member.watermark || !catalog::watermark_covers(member.id.value(), member.record, *member.watermark,
-                                                        layout->record, wanted.digest, since)) {
-      continue;
-    }
-    const std::string& url = member.record.addresses.client;
-    if (!self && (!member.alive || !may_redirect_to(url, wanted.traits) || !urls_.usable(member.id, url))) continue;
-    const auto sending = heartbeats_.fresh(member.id);
-    if (!self && (!sending || heartbeats_.leaving(member.id))) continue;
-    sources.push_back({.id = member.id, .load = sending.value_or(0)});
-    urls.push_back(self ? std::string() : url);
-  }
+  std::vector<Source> sources = find_sources(members, *placement, wanted, since);
   const auto now = clock_.monotonic();
   const std::string request_key = wanted.client + " " + wanted.digest.text() + " " + std::to_string(wanted.offset);
   const MutexLock guard(mutex_);
   if (const auto before = wanted.client.empty() ? std::nullopt : previous_target(request_key, now)) {
-    const auto at = std::ranges::find(sources, *before, &Source::id);
-    if (at != sources.end()) {
-      urls.erase(urls.begin() + (at - sources.begin()));
-      sources.erase(at);
-    }
+    std::erase_if(sources, [&](const Source& source) { return source.id == *before; });
   }
   for (auto& source : sources) source.load += static_cast<std::uint64_t>(decayed_bytes(assigned_[source.id], now));
   const auto chosen = choose_source(sources, source_key(wanted.digest, wanted.offset), bytes);
   if (!chosen) return serve_locally;
   AssignedLoad& assigned = assigned_[sources[*chosen].id];
   assigned = {.bytes = decayed_bytes(assigned, now) + static_cast<double>(bytes), .at = now};
-  if (urls[*chosen].empty()) {
+  if (sources[*chosen].id == members_.self()) {
     // Many clients may share one address, so the next request from it must not count as a retry.
     recent_.erase(request_key);
     return serve_locally;
   }
   if (!wanted.client.empty()) remember_redirect(request_key, sources[*chosen].id, now);
-  return std::optional(Candidate{.id = sources[*chosen].id, .url = urls[*chosen]});
+  return std::optional(
+      Candidate{.id = sources[*chosen].id, .url = members.find(sources[*chosen].id)->record.addresses.client});
 }
 
 io::Task<std::optional<std::string>> RedirectSelector::confirm(Candidate candidate) {

@@ -6,6 +6,9 @@
 // load is the number of bytes that it reports to be sending, plus the bytes that this node has recently redirected to
 // it. The chosen peer must then answer a new probe, so a peer that failed before the request arrived gets no redirect.
 //
+// If the layout has a number of replicas, a blob that is requested often through this node also gets members without a
+// replica as candidates. They make an extra copy when the first client arrives (docs/design/remote-reads.md).
+//
 // A client may be unable to reach a peer that this node can reach. A client that repeats a request within retry_window
 // is therefore not redirected to the same member again.
 //
@@ -16,13 +19,16 @@
 #include <atomic>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "base/mutex.h"
+#include "catalog/placement/placement.h"
 #include "catalog/query/snapshot.h"
 #include "cluster/membership/heartbeat_monitor.h"
 #include "cluster/routing/choose.h"
 #include "cluster/routing/client_url.h"
 #include "cluster/routing/client_url_monitor.h"
+#include "cluster/routing/pull_demand.h"
 #include "cluster/routing/route.h"
 
 namespace hansa::cluster {
@@ -38,12 +44,19 @@ inline constexpr std::size_t max_recent_redirects = 10'000;
 
 class RedirectSelector {
  public:
+  // No blob of more than `max_copy_size` bytes gets extra copies.
   RedirectSelector(const Membership& members, HeartbeatMonitor& heartbeats, ClientUrlMonitor& urls, io::Clock& clock,
-                   Route route)
-      : members_(members), heartbeats_(heartbeats), urls_(urls), clock_(clock), route_(route) {}
+                   Route route, std::uint64_t max_copy_size = 0)
+      : members_(members),
+        heartbeats_(heartbeats),
+        urls_(urls),
+        clock_(clock),
+        route_(route),
+        max_copy_size_(max_copy_size) {}
 
   struct Wanted {
     oci::Digest digest;
+    std::uint64_t size = 0;  // Of the whole blob.
     std::uint64_t offset = 0;
     std::uint64_t bytes = 0;
     ClientTraits traits;
@@ -76,6 +89,9 @@ class RedirectSelector {
     io::NodeId to;
     io::MonotonicTime at;
   };
+  bool accepts_client(const MemberState& member, const Wanted& wanted) const;
+  std::vector<Source> find_sources(const MemberList& members, const catalog::Placement& placement, const Wanted& wanted,
+                                   catalog::Revision since);
   double decayed_bytes(const AssignedLoad& assigned, io::MonotonicTime now) const;
   std::optional<io::NodeId> previous_target(const std::string& key, io::MonotonicTime now) const HANSA_REQUIRES(mutex_);
   void remember_redirect(std::string key, io::NodeId to, io::MonotonicTime now) HANSA_REQUIRES(mutex_);
@@ -85,6 +101,9 @@ class RedirectSelector {
   ClientUrlMonitor& urls_;
   io::Clock& clock_;
   const Route route_;
+  const std::uint64_t max_copy_size_;
+  catalog::PlacementCache placements_;
+  PullDemand demand_;
   Mutex mutex_;
   std::map<io::NodeId, AssignedLoad> assigned_ HANSA_GUARDED_BY(mutex_);
   std::map<std::string, Redirect> recent_ HANSA_GUARDED_BY(mutex_);  // By client, digest and offset.

@@ -8,7 +8,7 @@ namespace hansa::cluster {
 enum class Route : std::uint8_t {
   redirect,  // The client is redirected to the best member for the blob.
   proxy,     // The member that received the request serves it, and fetches the blob if necessary.
-  local,     // The same as proxy, as long as every member stores every blob.
+  local,     // The same as proxy.
 };
 
 }  // namespace hansa::cluster

@@ -1,6 +1,8 @@
 #include "cluster/status/blob_counter.h"
 
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 #include "io/wait.h"
 
@@ -11,43 +13,64 @@ constexpr std::size_t count_page_rows = 256;
 constexpr io::Duration min_count_pause = std::chrono::seconds(1);
 constexpr io::Duration max_count_pause = std::chrono::minutes(10);
 constexpr int count_pause_factor = 100;  // Counting takes about one per cent of the executor's time.
+// The shares are counted only this often while nobody asks for them.
+constexpr io::Duration unrequested_count_pause = std::chrono::minutes(1);
 
 }  // namespace
 
 io::Task<void> BlobCounter::loop() {
   while (true) {
     const io::MonotonicTime began = clock_.monotonic();
-    if (needed_()) {
-      // Any other error means that the view is being reloaded, and the next round tries again.
-      const auto counted = co_await recount();
-      if (!counted && counted.error().code == ErrorCode::cancelled) co_return;
-    }
+    // Any other error means that the view is being reloaded, and the next round tries again.
+    const auto counted = co_await recount();
+    if (!counted && counted.error().code == ErrorCode::cancelled) co_return;
     const io::Duration pause = (clock_.monotonic() - began) * count_pause_factor;
     auto slept = co_await io::sleep_for(std::clamp(pause, min_count_pause, max_count_pause));
     if (!slept) co_return;
   }
 }
 
+BlobCount BlobCounter::count() {
+  requested_ = true;
+  const MutexLock guard(mutex_);
+  return count_;
+}
+
 io::Task<Result<void>> BlobCounter::recount() {
+  const std::set<std::string> down = down_();
+  const bool due = requested_ || !counted_at_ || clock_.monotonic() - *counted_at_ >= unrequested_count_pause;
+  if (!due && down.empty() && counted_down_.empty()) co_return Result<void>{};
   catalog::Revision revision = 0;
+  std::shared_ptr<const catalog::Placement> placement;
   {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
     revision = view.revision();
+    HANSA_CO_TRY(placement, placements_.of(view));
   }
-  if (revision == counted_at_) co_return Result<void>{};
-  std::uint64_t count = 0;
-  std::optional<std::int64_t> after = 0;
+  requested_ = false;
+  counted_at_ = clock_.monotonic();
+  if (revision == counted_revision_ && down == counted_down_) co_return Result<void>{};
+  BlobCount count;
+  std::optional<std::int64_t> after;
+  if (placement->is_partial() || !down.empty()) after = 0;
   while (after) {
     {
       HANSA_CO_TRY(auto view, catalog_.snapshot());
       HANSA_CO_TRY(const auto page, view.referenced_digests(*after, count_page_rows));
-      count += page.digests.size();
+      count.referenced += page.digests.size();
       after = page.next;
+      for (const oci::Digest& digest : page.digests) {
+        if (!placement->is_partial()) break;
+        HANSA_CO_TRY(const std::uint64_t size, view.size_of(digest));
+        count.assign(placement->members_of(digest), size, down);
+      }
     }
     HANSA_CO_CHECK(co_await io::sleep_for(io::Duration::zero()));
   }
-  count_ = count;
-  counted_at_ = revision;
+  counted_revision_ = revision;
+  counted_down_ = down;
+  const MutexLock guard(mutex_);
+  count_ = std::move(count);
   co_return Result<void>{};
 }
 

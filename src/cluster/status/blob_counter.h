@@ -1,5 +1,5 @@
-// BlobCounter counts the referenced blobs in the background. The view has no running total of them, and the number
-// matters only while a member is down, because every blob then lacks a replica.
+// BlobCounter counts the referenced blobs in the background, because the view has no running total of them. The number
+// matters while a member is down, and for the members' shares if the layout has a number of replicas.
 //
 // Thread safety: call run() on the scope's executor. count() is thread-safe. The catalog must outlive this object, and
 // the scope must be closed before it is destroyed.
@@ -7,8 +7,14 @@
 
 #include <atomic>
 #include <functional>
+#include <optional>
+#include <set>
+#include <string>
 
+#include "base/mutex.h"
 #include "catalog/catalog.h"
+#include "catalog/placement/placement.h"
+#include "cluster/status/blob_count.h"
 #include "io/clock.h"
 #include "io/scope.h"
 
@@ -16,13 +22,13 @@ namespace hansa::cluster {
 
 class BlobCounter {
  public:
-  // The count is kept up to date only while `needed` returns true.
-  BlobCounter(catalog::Catalog& catalog, io::Clock& clock, std::function<bool()> needed)
-      : catalog_(catalog), clock_(clock), needed_(std::move(needed)) {}
+  using DownMembers = std::function<std::set<std::string>()>;
+  BlobCounter(catalog::Catalog& catalog, io::Clock& clock, DownMembers down)
+      : catalog_(catalog), clock_(clock), down_(std::move(down)) {}
 
   void run(io::TaskScope& scope) { scope.spawn("count blobs", loop()); }
-  // Returns the result of the last complete count, or 0 if there was none.
-  std::uint64_t count() const { return count_; }
+  // Returns the result of the last complete count, or an empty one. A call makes the next count come sooner.
+  BlobCount count();
 
  private:
   io::Task<void> loop();
@@ -30,9 +36,15 @@ class BlobCounter {
 
   catalog::Catalog& catalog_;
   io::Clock& clock_;
-  const std::function<bool()> needed_;
-  catalog::Revision counted_at_ = 0;
-  std::atomic<std::uint64_t> count_ = 0;
+  const DownMembers down_;
+  catalog::PlacementCache placements_;
+  // The state at the last count.
+  catalog::Revision counted_revision_ = 0;
+  std::set<std::string> counted_down_;
+  std::optional<io::MonotonicTime> counted_at_;
+  std::atomic<bool> requested_ = false;
+  Mutex mutex_;
+  BlobCount count_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::cluster

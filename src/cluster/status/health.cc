@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "catalog/placement/placement.h"
+
 namespace hansa::cluster {
 namespace {
 
@@ -61,6 +63,85 @@ MayStop check_blobs_stay_available(const StatusInput& input, const MemberFigures
   return {.may = true, .reason = {}};
 }
 
+bool is_partial(const StatusInput& input) {
+  return input.layout.replicas != catalog::all_replicas;
+}
+
+// Returns true if the members are all in one zone, although a push needs a receipt from another.
+bool lacks_second_zone(const StatusInput& input, const Serving& members) {
+  if (members.empty() || input.layout.attributes.empty()) return false;
+  const auto elsewhere = [&](const MemberFigures& other) {
+    return other.state.in_layout && other.state.record.state == catalog::NodeState::active &&
+           !catalog::share_zone(input.layout, id_of(*members.front()), id_of(other));
+  };
+  return std::ranges::none_of(members, [&](const MemberFigures* member) { return elsewhere(*member); }) &&
+         std::ranges::any_of(input.members, elsewhere);
+}
+
+bool is_any_down(const StatusInput& input) {
+  return std::ranges::any_of(input.members, [](const auto& one) { return one.state.in_layout && !one.state.alive; });
+}
+
+// Returns a blob that `leaver` should have, and whose other live members all report that they lack it.
+std::optional<oci::Digest> find_sole_assigned_replica(const StatusInput& input, const MemberFigures& leaver,
+                                                      const Serving& others) {
+  std::optional<catalog::Placement> placement;
+  for (const MemberFigures* other : others) {
+    if (other->state.load.full) continue;  // Other members store these blobs in its place.
+    for (const oci::Digest& digest : other->watermark->exceptions) {
+      if (!placement) placement.emplace(input.layout);
+      const auto placed = placement->members_of(digest);
+      const auto has = [&](const MemberFigures* member) {
+        return std::ranges::count(placed, id_of(*member)) > 0 && !(member->watermark && is_exception(*member, digest));
+      };
+      if (has(&leaver) && std::ranges::none_of(others, has)) return digest;
+    }
+  }
+  return std::nullopt;
+}
+
+// One zone may be down at a time, because every blob has a replica in another. Further members may stop only while two
+// replicas of every blob remain.
+MayStop check_shares_stay_available(const StatusInput& input, const MemberFigures& leaver, const Serving& others) {
+  std::uint64_t absent = 1;
+  const MemberFigures* in_other_zone = nullptr;
+  for (const MemberFigures& member : input.members) {
+    if (&member == &leaver || !member.state.in_layout || member.state.alive) continue;
+    ++absent;
+    if (!catalog::share_zone(input.layout, id_of(leaver), id_of(member))) in_other_zone = &member;
+  }
+  const auto shares_zone = [&](const MemberFigures* other) {
+    return catalog::share_zone(input.layout, id_of(leaver), id_of(*other));
+  };
+  const bool one_zone_down = absent == 1 || (in_other_zone == nullptr && !std::ranges::all_of(others, shares_zone));
+  if (!one_zone_down && absent + catalog::durable_copies > input.layout.replicas) {
+    return refuse("some blobs would have fewer than two of their " + std::to_string(input.layout.replicas) +
+                  " replicas, because another member is down; start it first");
+  }
+  for (const MemberFigures* other : others) {
+    if (is_full(input, *other)) continue;
+    return refuse("it may have the only replica of some blobs; wait until member " + id_of(*other) + " has its share");
+  }
+  if (const auto digest = find_sole_assigned_replica(input, leaver, others)) {
+    return refuse("it may have the only replica of " + digest->text() + "; no other live member has that blob");
+  }
+  return {.may = true, .reason = {}};
+}
+
+// Returns the problem of a live member of the layout, as the end of a sentence that names it, or an empty string.
+std::string content_problem(const StatusInput& input, const MemberFigures& member) {
+  if (member.state.load.full) {
+    return "is full and takes no new replicas; add a member, enlarge its disk or lower its cluster.node.weight";
+  }
+  if (!is_full(input, member)) {
+    return is_partial(input) ? "is rebalancing: it does not have its share of the blobs yet"
+                             : "is backfilling: it does not have every blob yet";
+  }
+  if (member.watermark->exceptions.empty()) return {};
+  return "lacks " + std::to_string(member.watermark->exceptions.size()) +
+         " blobs that it has not been able to fetch from another member yet";
+}
+
 // A stateless node stores nothing, so only the service matters.
 MayStop may_stop_stateless(const StatusInput& input, const MemberFigures& leaver) {
   const auto remains = [&](const MemberFigures& other) { return &other != &leaver && other.state.alive; };
@@ -113,6 +194,8 @@ MayStop may_stop(std::string_view id, const StatusInput& input) {
     return refuse("pushes would fail: only " + counted(others.size(), input.layout.write_copies) +
                   " required members would be available to store replicas");
   }
+  if (lacks_second_zone(input, others)) return refuse("pushes would fail: only one zone could store replicas");
+  if (is_partial(input)) return check_shares_stay_available(input, *leaver, others);
   return check_blobs_stay_available(input, *leaver, others);
 }
 
@@ -150,25 +233,32 @@ std::vector<std::string> degraded(const StatusInput& input) {
     out.push_back("pushes fail: only " + counted(alive, input.layout.write_copies) +
                   " required members are available to store replicas");
   }
+  if (lacks_second_zone(input, serving(input))) {
+    out.emplace_back(
+        "pushes fail: only one zone can store replicas; start a member of another zone, or forget them all");
+  }
+  if (const std::uint64_t count = unavailable_blobs(input); count > 0) {
+    out.push_back("pulls of " + std::to_string(count) + " blobs fail, because all members that store them are down; " +
+                  "start one of these members, and do not forget them");
+  }
+  for (std::string& problem : catalog::placement_problems(input.layout)) out.push_back(std::move(problem));
   const bool cluster = !input.cluster.empty() || input.members.size() > 1;
   if (cluster && alive < catalog::durable_copies) {
     out.emplace_back("no redundancy for new blobs: fewer than two members are available to store replicas");
   }
   for (const auto& member : input.members) {
     if (!cluster || !member.state.in_layout || !member.state.alive) continue;
-    if (!is_full(input, member)) {
-      out.push_back("member " + id_of(member) + " is backfilling: it does not have every blob yet");
-    } else if (!member.watermark->exceptions.empty()) {
-      out.push_back("member " + id_of(member) + " lacks " + std::to_string(member.watermark->exceptions.size()) +
-                    " blobs that it has not been able to fetch from another member yet");
-    }
+    const std::string problem = content_problem(input, member);
+    if (!problem.empty()) out.push_back("member " + id_of(member) + " " + problem);
   }
   out.insert(out.end(), input.also_degraded.begin(), input.also_degraded.end());
   return out;
 }
 
 Health health_of(const StatusInput& input) {
-  const bool can_store = input.bucket ? input.bucket_writable : serving(input).size() >= input.layout.write_copies;
+  const Serving members = serving(input);
+  const bool has_quorum = members.size() >= input.layout.write_copies && !lacks_second_zone(input, members);
+  const bool can_store = input.bucket ? input.bucket_writable : has_quorum;
   if (!input.metadata_writable || !can_store) return Health::down;
   return degraded(input).empty() && drift(input).empty() ? Health::healthy : Health::degraded;
 }
@@ -179,12 +269,17 @@ std::string_view to_string(Health health) {
 }
 
 std::uint64_t under_replicated_blobs(const StatusInput& input) {
+  const std::uint64_t while_down = is_partial(input) ? input.blobs.reduced : input.blobs.referenced;
   std::uint64_t most = 0;
   for (const auto& member : input.members) {
     if (!member.state.in_layout) continue;
-    most = std::max(most, member.state.alive ? member.state.load.missing : input.referenced_blobs);
+    most = std::max(most, member.state.alive ? member.state.load.missing : while_down);
   }
   return most;
+}
+
+std::uint64_t unavailable_blobs(const StatusInput& input) {
+  return is_any_down(input) ? input.blobs.unavailable : 0;  // The count may be older than the member's return.
 }
 
 std::vector<Drift> drift(const StatusInput& input) {

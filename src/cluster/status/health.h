@@ -11,6 +11,7 @@
 #include "catalog/plan/member_plan.h"
 #include "cluster/membership/member_names.h"
 #include "cluster/membership/membership.h"
+#include "cluster/status/blob_count.h"
 #include "cluster/status/traffic_history.h"
 
 namespace hansa::cluster {
@@ -35,7 +36,7 @@ struct StatusInput {
   std::set<std::string> needed_voters;           // Nodes whose etcd voter is needed for a quorum. Empty if unknown.
   std::vector<std::string> also_degraded;        // Further problems to report, such as those of the metadata store.
   bool metadata_writable = true;                 // False if the metadata store has no quorum or no space.
-  std::uint64_t referenced_blobs = 0;            // Needed only while a member is down.
+  BlobCount blobs;                               // Needed only while a member is down, or with a number of replicas.
   std::string metadata = "{}";                   // This and `voters` are JSON objects that status_json() includes.
   std::string voters = "{}";
   std::vector<TrafficHistory::Member> history;  // Recent traffic. Empty if traffic is not measured.
@@ -75,9 +76,12 @@ enum class Health : std::uint8_t {
 Health health_of(const StatusInput& input);
 std::string_view to_string(Health health);
 
-// Returns how many referenced blobs lack a replica on some member of the layout. That is all of them while such a
-// member is down. Otherwise it is the most that one member lacks, which is a lower bound.
+// Returns how many referenced blobs lack a replica on some member of the layout. While such a
+// member is down, that is all that are assigned to it. Otherwise it is the most that one member lacks, which is a lower bound.
 std::uint64_t under_replicated_blobs(const StatusInput& input);
+
+// Returns how many referenced blobs are assigned only to members that are down.
+std::uint64_t unavailable_blobs(const StatusInput& input);
 
 // Returns true if a member counts as alive. Leases do not expire or renew while the metadata store is unreachable, so
 // the heartbeats alone decide then.

@@ -39,7 +39,16 @@ Json repair_of(const MemberLoad& load) {
   return {{"pending", load.missing},
           {"pending_bytes", load.missing_bytes},
           {"fetched_bytes", load.backfilled_bytes},
+          {"surplus", load.surplus},
+          {"surplus_bytes", load.surplus_bytes},
           {"seconds_left", load.seconds_left ? Json(*load.seconds_left) : Json(nullptr)}};
+}
+
+Json share_of(const StatusInput& input, const std::string& id) {
+  if (input.layout.replicas == catalog::all_replicas || input.blobs.shares.empty()) return nullptr;
+  const auto found = input.blobs.shares.find(id);
+  const Share share = found == input.blobs.shares.end() ? Share() : found->second;
+  return {{"blobs", share.blobs}, {"bytes", share.bytes}};
 }
 
 Json member_of(const StatusInput& input, const MemberFigures& member) {
@@ -53,6 +62,10 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
           {"state", state.record.state_name()},
           {"alive", state.alive},
           {"in_layout", state.in_layout},
+          {"zone", state.record.attributes.zone},
+          {"weight", state.record.attributes.weight},
+          {"share", share_of(input, state.id.value())},
+          {"disk_full", state.load.full},
           {"version", state.record.version},
           {"format", state.record.format},
           {"disk_total", state.load.disk_total},
@@ -107,9 +120,11 @@ Json history_of(const StatusInput& input) {
 // Replaces the fields about replicas and voters, which a cluster on a bucket does not have.
 void describe_bucket(Json& status, const std::string& bucket) {
   status["bucket"] = object_of(bucket);
-  for (const char* field : {"layout", "under_replicated_blobs", "voters", "balancing"}) status.erase(field);
+  for (const char* field : {"layout", "under_replicated_blobs", "unavailable_blobs", "voters", "balancing"})
+    status.erase(field);
   for (Json& member : status["members"]) {
-    for (const char* field : {"in_layout", "watermark", "repair"}) member.erase(field);
+    for (const char* field : {"in_layout", "watermark", "repair", "zone", "weight", "share", "disk_full"})
+      member.erase(field);
     member["role"] = "stateless";
   }
 }
@@ -150,18 +165,21 @@ Result<StatusInput> status_input(catalog::Snapshot& view, std::string cluster, s
 std::string status_json(const StatusInput& input) {
   Json members = Json::array();
   for (const auto& member : input.members) members.push_back(member_of(input, member));
+  const std::uint64_t replicas = input.layout.replicas;
   Json out = {{"cluster", input.cluster},
               {"self", input.self},
               {"members", std::move(members)},
               {"layout",
                {{"number", input.layout.number},
                 {"members", input.layout.members},
+                {"replicas", replicas == catalog::all_replicas ? Json("all") : Json(replicas)},
                 {"write_copies", input.layout.write_copies},
                 {"revision", input.layout_mod}}},
               {"revision", input.newest},
               {"format", input.format},
               {"health", to_string(health_of(input))},
               {"under_replicated_blobs", under_replicated_blobs(input)},
+              {"unavailable_blobs", unavailable_blobs(input)},
               {"degraded", problems_of(input)},
               {"drift", drift_of(input)},
               {"balancing", input.balancing},

@@ -7,9 +7,13 @@
 //   revision                     the newest revision known to the reporting node
 //   health                       "healthy", "degraded" or "down"; see Health
 //   under_replicated_blobs       see under_replicated_blobs()
+//   unavailable_blobs            see unavailable_blobs()
 //   members[]
 //     id, name, url, peer, version, alive, in_layout
 //     role, state                "store"; "active" or "draining"
+//     zone, weight               as configured; the zone may be empty
+//     share                      {blobs, bytes} that the layout assigns to it; null with `replicas: all` or until counted
+//     disk_full                  whether it takes no new replicas
 //     disk_total, disk_available, requests, uploads
 //                                as last published by the member
 //     sent, received             payload bytes since the member started
@@ -22,9 +26,10 @@
 //     repair                     the progress of the backfill, as last published by the member
 //       pending, pending_bytes   the blobs that it still has to fetch
 //       fetched_bytes            bytes backfilled since the member started
+//       surplus, surplus_bytes   the replicas that it still has to hand over or drop
 //       seconds_left             an estimate from the recent throughput; null if there is none
 //     may_stop, may_stop_reason  the reason is empty if the member may be stopped
-//   layout                       {number, members: [id], write_copies, revision}
+//   layout                       {number, members: [id], write_copies, revision, replicas}; replicas is a number or "all"
 //   degraded[]                   one sentence for each problem
 //   drift[]                      {rule, groups: [[id]]}; the members of a group have the same value for that setting
 //   balancing[]                  one sentence for each group of clients that is not redirected to some members
@@ -32,8 +37,8 @@
 //   history                      {step_seconds, members: [{id, sent: [], received: []}]}
 //                                bytes per second for each recent step, oldest first; null if unknown
 //
-// A cluster on a bucket has no layout, under_replicated_blobs, voters or balancing. Its members have the role
-// "stateless" and no in_layout, watermark or repair. It has these fields instead:
+// A cluster on a bucket has no layout, counts of blobs, voters or balancing. Its members have the role
+// "stateless" and no fields about replicas. It has these fields instead:
 //
 //   bucket                       {stores: [{name, location, reachable}], cache_bytes, cache_limit}
 //   metadata.kind, .location     "log" or "etcd", and where the commit log is

@@ -220,7 +220,7 @@ TEST(ClusterHealth, DegradedDescribesEachProblem) {
 
 TEST(ClusterHealth, HealthFollowsRedundancyAndTheAbilityToPush) {
   StatusInput input = healthy_cluster(3);
-  input.referenced_blobs = 40;
+  input.blobs.referenced = 40;
   EXPECT_EQ(health_of(input), Health::healthy);
   input.members[0].state.load.missing = 3;
   EXPECT_EQ(under_replicated_blobs(input), 3U);

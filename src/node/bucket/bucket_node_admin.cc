@@ -172,6 +172,7 @@ io::Task<Result<std::string>> BucketNode::cluster_operation(std::string verb, st
   if (verb == "drain" || verb == "undrain") {
     co_return not_on_a_bucket("they store no data. Stop a node with SIGTERM, and it leaves the cluster by itself");
   }
+  if (verb == "replicas") co_return not_on_a_bucket("the bucket keeps its own replicas of the blobs");
   if (verb == "token") co_return not_on_a_bucket("start the new node with the same configuration, and it joins");
   if (verb == "backup") co_return not_on_a_bucket("use `hansa backup`");
   co_return make_error(ErrorCode::unsupported, Subject::request, "unknown cluster operation \"" + verb + "\"");

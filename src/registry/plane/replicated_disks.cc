@@ -1,6 +1,7 @@
 #include "registry/plane/replicated_disks.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "io/wait.h"
@@ -22,9 +23,12 @@ Result<std::optional<cluster::RedirectSelector::Candidate>> choose_member(cluste
   const std::uint64_t bytes = std::min(read.length, read.size - std::min(read.size, read.offset));
   const cluster::ClientTraits traits{.secure = pull.secure,
                                      .follows_private = cluster::follows_private_redirects(pull.user_agent)};
-  return redirects.choose(
-      snapshot,
-      {.digest = read.digest, .offset = read.offset, .bytes = bytes, .traits = traits, .client = pull.client});
+  return redirects.choose(snapshot, {.digest = read.digest,
+                                     .size = read.size,
+                                     .offset = read.offset,
+                                     .bytes = bytes,
+                                     .traits = traits,
+                                     .client = pull.client});
 }
 
 }  // namespace
@@ -32,6 +36,7 @@ Result<std::optional<cluster::RedirectSelector::Candidate>> choose_member(cluste
 io::Task<Result<bool>> ReplicatedDisks::is_available(const oci::RepositoryName& repository, const oci::Digest& digest) {
   HANSA_CO_TRY(const bool local, co_await LocalDisk::is_available(repository, digest));
   if (local) co_return true;
+  if (is_remote(digest)) co_return co_await deps_.remote->has_replica(digest);
   const auto stream = co_await io::with_deadline(availability_timeout,
                                                  deps_.replication.fetcher().stream(digest, LocalReplica::unreadable));
   if (!stream && stream.error().code == ErrorCode::cancelled) co_return stream.error();
@@ -39,7 +44,25 @@ io::Task<Result<bool>> ReplicatedDisks::is_available(const oci::RepositoryName& 
   co_return stream.has_value() || stream.error().code == ErrorCode::too_many;
 }
 
+io::Task<BlobPlane::Opened> ReplicatedDisks::open(const oci::RepositoryName& repository, const oci::Digest& digest) {
+  if (!is_remote(digest)) co_return co_await deps_.replication.fetcher().fetch(digest);
+  BlobRead whole{.repository = repository, .digest = digest, .length = std::numeric_limits<std::uint64_t>::max()};
+  if (auto view = deps_.catalog.snapshot()) whole.size = view->size_of(digest).value_or(0);
+  co_return co_await open_remote(whole, false);
+}
+
+// This node may still have a replica from an upload or from an earlier layout.
+io::Task<BlobPlane::Opened> ReplicatedDisks::open_remote(BlobRead read, bool may_stream) {
+  auto local = co_await LocalDisk::open_range(read);
+  if (local || local.error().code == ErrorCode::cancelled) co_return local;
+  const std::uint64_t offset = read.suffix == 0 ? read.offset : read.size - std::min(read.size, read.suffix);
+  const cluster::RemoteBlobs::Read remote{
+      .digest = read.digest, .size = read.size, .offset = offset, .length = read.length, .may_stream = may_stream};
+  co_return co_await deps_.remote->open(remote);
+}
+
 io::Task<BlobPlane::Opened> ReplicatedDisks::open_range(BlobRead read) {
+  if (is_remote(read.digest)) co_return co_await open_remote(read, true);
   constexpr int attempts = 2;
   auto& fetcher = deps_.replication.fetcher();
   // A partial blob withholds its last bytes until the digest is verified. That protects only a client that reads to

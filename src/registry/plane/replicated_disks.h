@@ -1,6 +1,6 @@
 // ReplicatedDisks is the blob plane of a cluster on its own disks. It extends LocalDisk: a commit first replicates the
 // blob to a quorum, a read fetches missing or damaged data from a peer, and clients may be redirected to a less loaded
-// member. See docs/design/replication.md.
+// member. A blob that the layout assigns only to other members is read without being stored. See docs/design/replication.md.
 //
 // Thread safety: as for BlobPlane. The dependencies must outlive the plane.
 #pragma once
@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/remote/remote_blobs.h"
 #include "cluster/replication/blob_replication.h"
 #include "cluster/replication/relay.h"
 #include "cluster/routing/redirect_selector.h"
@@ -26,6 +27,7 @@ class ReplicatedDisks final : public LocalDisk {
     cluster::BlobReplication& replication;
     cluster::Relays& relays;
     cluster::RedirectSelector& redirects;
+    cluster::RemoteBlobs* remote = nullptr;  // If null, every blob that is read here is also stored here.
   };
   explicit ReplicatedDisks(Dependencies deps)
       : LocalDisk(deps.catalog, deps.blobs),
@@ -36,9 +38,7 @@ class ReplicatedDisks final : public LocalDisk {
     return {.redirects = true, .availability_is_local = false, .relaying = &relaying_};
   }
 
-  io::Task<Opened> open(const oci::RepositoryName&, const oci::Digest& digest) override {
-    return deps_.replication.fetcher().fetch(digest);
-  }
+  io::Task<Opened> open(const oci::RepositoryName& repository, const oci::Digest& digest) override;
   // Retries once with a peer's replica if the local one is damaged.
   io::Task<Opened> open_range(BlobRead read) override;
   io::Task<Result<bool>> is_available(const oci::RepositoryName& repository, const oci::Digest& digest) override;
@@ -52,6 +52,8 @@ class ReplicatedDisks final : public LocalDisk {
   }
 
  private:
+  bool is_remote(const oci::Digest& digest) const { return deps_.remote != nullptr && deps_.remote->is_remote(digest); }
+  io::Task<Opened> open_remote(BlobRead read, bool may_stream);
   io::Task<Result<std::vector<catalog::ReplicaReceipt>>> collect_receipts(StoredBlob stored) override;
 
   const Dependencies deps_;

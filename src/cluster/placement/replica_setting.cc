@@ -1,0 +1,111 @@
+#include "cluster/placement/replica_setting.h"
+
+#include <chrono>
+#include <utility>
+
+#include "catalog/placement/placement.h"
+#include "catalog/plan/placement_plan.h"
+#include "cluster/placement/replicas_text.h"
+#include "io/wait.h"
+
+namespace hansa::cluster {
+namespace {
+
+constexpr io::Duration replica_setting_interval = std::chrono::seconds(2);
+
+// Returns the configured number if the layout has another.
+Result<std::optional<std::uint64_t>> pending_replicas(catalog::Snapshot& view) {
+  HANSA_TRY(const auto nodes, view.nodes());
+  HANSA_TRY(const auto layout, view.layout());
+  auto configured = configured_replicas(nodes);
+  if (!layout || configured == layout->record.replicas) configured.reset();
+  return configured;
+}
+
+// The first members of a new cluster are configured before the others exist, so too few members are no error here.
+Result<catalog::Plan> plan_configured_replicas(const catalog::Planning& planning) {
+  HANSA_TRY(const auto pending, pending_replicas(planning.view));
+  if (!pending) return catalog::Plan{};
+  return catalog::plan_set_replicas(planning, *pending, catalog::TooFewMembers::accept);
+}
+
+Result<catalog::Plan> plan_commanded_replicas(const catalog::Planning& planning, std::uint64_t replicas) {
+  HANSA_TRY(const auto nodes, planning.view.nodes());
+  if (const auto configured = configured_replicas(nodes); configured && *configured != replicas) {
+    return make_error(ErrorCode::precondition, "all members have cluster.replicas: " + replicas_text(*configured) +
+                                                   " in their configuration; change it there, or remove it");
+  }
+  return catalog::plan_set_replicas(planning, replicas);
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> configured_replicas(const std::vector<catalog::Member>& nodes) {
+  std::optional<std::uint64_t> agreed;
+  for (const catalog::Member& node : nodes) {
+    if (node.record.state == catalog::NodeState::gone) continue;
+    const auto setting = node.record.settings.find(std::string(replicas_rule));
+    const auto own = setting == node.record.settings.end() ? std::nullopt : parse_replicas(setting->second);
+    if (!own || (agreed && agreed != own)) return std::nullopt;
+    agreed = own;
+  }
+  return agreed;
+}
+
+void ReplicaSetting::follow_configuration(io::TaskScope& scope) {
+  if (!std::exchange(following_, true)) scope.spawn("apply cluster.replicas", loop());
+}
+
+std::string ReplicaSetting::problem() const {
+  const MutexLock guard(mutex_);
+  return problem_;
+}
+
+io::Task<void> ReplicaSetting::loop() {
+  while (true) {
+    const auto applied = co_await apply_configured();
+    {
+      // Any other error is an outage of the metadata store, which the status reports anyway.
+      const bool refused = !applied && applied.error().code == ErrorCode::precondition;
+      const MutexLock guard(mutex_);
+      problem_ = refused ? "cluster.replicas is not in effect: " + applied.error().message : "";
+    }
+    const auto slept = co_await io::sleep_for(replica_setting_interval);
+    if (!slept) co_return;
+  }
+}
+
+io::Task<Result<void>> ReplicaSetting::apply_configured() {
+  std::optional<std::uint64_t> pending;
+  {
+    HANSA_CO_TRY(auto view, catalog_.snapshot());
+    HANSA_CO_TRY(pending, pending_replicas(view));
+  }
+  if (!pending) co_return Result<void>{};
+  catalog::Planner plan = plan_configured_replicas;
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan)));
+  log_.info("applied the configured number of replicas", {{"replicas", replicas_text(*pending)}});
+  co_return Result<void>{};
+}
+
+io::Task<Result<std::string>> ReplicaSetting::set(std::string count) {
+  const auto replicas = parse_replicas(count);
+  if (!replicas) {
+    co_return make_error(ErrorCode::invalid, Subject::request,
+                         "the number of replicas must be " + std::string(replicas_syntax));
+  }
+  HANSA_CO_CHECK(co_await catalog_.barrier());
+  catalog::Planner plan = [replicas](const catalog::Planning& planning) {
+    return plan_commanded_replicas(planning, *replicas);
+  };
+  HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan)));
+  std::string answer = "each blob is now assigned to " + replicas_text(*replicas) +
+                       " members; `hansa cluster status` shows how far they have rebalanced";
+  HANSA_CO_TRY(auto view, catalog_.snapshot());
+  HANSA_CO_TRY(const auto layout, view.layout());
+  if (!layout) co_return answer;
+  for (const std::string& problem : catalog::placement_problems(layout->record)) answer += ". Note: " + problem;
+  co_return answer;
+}
+
+}  // namespace hansa::cluster

@@ -1,0 +1,139 @@
+#include "cluster/remote/remote_blobs.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "blob/reader_body.h"
+#include "cluster/replication/blob_transfer.h"
+#include "io/wait.h"
+
+namespace hansa::cluster {
+namespace {
+
+constexpr io::Duration copy_maintenance_interval = std::chrono::seconds(1);
+// ReplicaReader has shorter timeouts for each member, and needs time to try several.
+constexpr io::Duration fill_stall_timeout = std::chrono::seconds(30);
+// This much of a copy is verified before it is used, so that damage at its start leads to a replica instead of an error.
+constexpr std::uint64_t verified_copy_prefix = 1 * MiB;
+
+}  // namespace
+
+// Fills the cache from a ReplicaReader, which already tries every member.
+class RemoteBlobs::Origin final : public blob::BlobOrigin {
+ public:
+  Origin(RemoteBlobs& owner, oci::Digest digest, io::Semaphore& fills)
+      : owner_(owner), digest_(digest), fills_(fills) {}
+
+  // A caller that would have to wait reads from a replica instead.
+  io::Task<Result<io::Semaphore::Permit>> admit() override { return fills_.take(io::Duration::zero()); }
+  io::Task<Result<blob::Transfer>> open(blob::FetchStatus status) override {
+    const ReplicaReader::Request request{.digest = digest_, .offset = status.offset, .hash = false};
+    HANSA_CO_TRY(auto reader, co_await ReplicaReader::open(owner_.replicas_, request));
+    const std::uint64_t size = reader->size();
+    co_return blob::Transfer{.size = size,
+                             .body = std::make_shared<blob::ReaderBody>(std::move(reader), status.offset)};
+  }
+  io::Task<Result<void>> recover(Error error, blob::FetchStatus) override {
+    owner_.ports_.cache.log.error("failed to fetch a blob from any peer",
+                                  {{"digest", digest_.text()}, {"error", error.message}});
+    if (error.code == ErrorCode::unavailable) co_return error;
+    co_return blob_unavailable(digest_, ": " + error.message);
+  }
+
+ private:
+  RemoteBlobs& owner_;
+  const oci::Digest digest_;
+  io::Semaphore& fills_;
+};
+
+RemoteBlobs::RemoteBlobs(Ports ports, Options options)
+    : ports_(ports),
+      options_(std::move(options)),
+      replicas_{.peers = ports.peers, .selector = ports.selector, .options = {}},
+      cache_(ports.cache, options_.directory,
+             {.max_bytes = options_.copies.max_bytes,
+              .reserved_bytes = options_.min_free_space,
+              .verify_every = options_.verify_every}),
+      fills_(cache_, fill_stall_timeout),
+      large_fills_("copying large blobs from peers", replicas_.options.max_fetches),
+      small_fills_("copying small blobs from peers", replicas_.options.max_small_fetches) {}
+
+void RemoteBlobs::run(io::TaskScope& scope) {
+  fills_.run(scope);
+  scope.spawn("maintain extra copies", maintain_copies());
+}
+
+bool RemoteBlobs::is_remote(const oci::Digest& digest) {
+  const auto placement = ports_.selector.placement();
+  return placement && !(*placement)->assigns(options_.self, digest);
+}
+
+io::Task<void> RemoteBlobs::maintain_copies() {
+  // The copies of an earlier process must expire even if the cluster has returned to `replicas: all`.
+  auto exists = [this] { return ports_.cache.disk.info(options_.directory).has_value(); };
+  const bool has_copies = co_await io::blocking(io::Pool::disk, std::move(exists));
+  while (!has_copies) {
+    const auto placement = ports_.selector.placement();
+    if (placement && (*placement)->is_partial()) break;
+    const auto slept = co_await io::sleep_for(copy_maintenance_interval);
+    if (!slept) co_return;
+  }
+  co_await cache_.load();
+  loaded_ = true;
+  const io::Duration idle_period = options_.copies.idle_time / 2;
+  io::MonotonicTime evicted_at = ports_.cache.clock.monotonic() + -idle_period;
+  while (true) {
+    const auto slept = co_await io::sleep_for(std::min(copy_maintenance_interval, idle_period));
+    if (!slept) co_return;
+    if (cache_.index().files() == 0) continue;
+    co_await cache_.free_disk();
+    if (ports_.cache.clock.monotonic() - evicted_at < idle_period) continue;
+    evicted_at = ports_.cache.clock.monotonic();
+    co_await cache_.evict_idle();
+  }
+}
+
+io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
+  if (auto copy = co_await open_copy(read)) co_return copy;
+  const std::uint64_t bytes = std::min(read.length, read.size - std::min(read.size, read.offset));
+  const bool whole = read.offset == 0 && read.length >= read.size;
+  const bool large = read.size >= replicas_.options.large_blob_size;
+  if (loaded_ && read.length > 0 && cache_.accepts(read.size)) {
+    if (whole || !large) {
+      // A small blob is verified before its first byte is sent.
+      auto fill = large && read.may_stream ? fills_.stream(fill_request(read.digest, large))
+                                           : fills_.fetch(fill_request(read.digest, large));
+      auto copy = co_await std::move(fill);
+      if (copy || copy.error().code == ErrorCode::cancelled) co_return copy;
+    } else if (range_demand_.add(read.digest, bytes, read.size, ports_.cache.clock.monotonic()) >= 1) {
+      fills_.prefetch(fill_request(read.digest, large));
+    }
+  }
+  // A response without a body needs only the size, so it requests one byte.
+  const ReplicaReader::Request request{
+      .digest = read.digest, .offset = read.offset, .length = std::max<std::uint64_t>(read.length, 1), .hash = whole};
+  co_return co_await ReplicaReader::open(replicas_, request);
+}
+
+io::Task<RemoteBlobs::Opened> RemoteBlobs::open_copy(Read read) {
+  HANSA_CO_TRY(auto copy, co_await cache_.open(read.digest));
+  HANSA_CO_CHECK(co_await copy->verify(read.offset, std::min(read.length, verified_copy_prefix)));
+  co_return copy;
+}
+
+// Separate limits ensure that manifests are never kept from the cache by layers (T8).
+blob::FetchRequest RemoteBlobs::fill_request(const oci::Digest& digest, bool large) {
+  io::Semaphore* fills = large ? &large_fills_ : &small_fills_;
+  return {.key = {.digest = digest},
+          .make_origin = [this, digest, fills] { return std::make_unique<Origin>(*this, digest, *fills); }};
+}
+
+io::Task<Result<bool>> RemoteBlobs::has_replica(oci::Digest digest) {
+  const ReplicaReader::Request first_byte{.digest = digest, .length = 1, .hash = false};
+  const auto found = co_await ReplicaReader::open(replicas_, first_byte);
+  if (!found && found.error().code == ErrorCode::cancelled) co_return found.error();
+  co_return found.has_value();
+}
+
+}  // namespace hansa::cluster

@@ -1,0 +1,82 @@
+// RemoteBlobs reads the blobs that the layout does not assign to this node. See docs/design/remote-reads.md.
+//
+// Such a blob never enters the blob store. If a caller reads all of it, it becomes an extra copy in a bounded cache,
+// from which concurrent and later callers are served. Ranges, and blobs for which the cache has no room, pass from a
+// replica to the caller through memory. An extra copy is not durable, gets no receipt and counts as no replica.
+//
+// Thread safety: call run() on the scope's executor. The other methods may be called from any executor. The ports must
+// outlive this object, and the scope must be closed before it is destroyed.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "blob/cache/cache.h"
+#include "blob/fetch/fetcher.h"
+#include "cluster/remote/extra_copy_settings.h"
+#include "cluster/remote/replica_reader.h"
+#include "cluster/routing/pull_demand.h"
+#include "io/scope.h"
+#include "io/semaphore.h"
+
+namespace hansa::cluster {
+
+class RemoteBlobs {
+ public:
+  using Opened = Result<std::shared_ptr<blob::BlobReader>>;
+  struct Ports {
+    io::PeerNetwork& peers;
+    PeerSelector& selector;
+    blob::CachePorts cache;
+  };
+  struct Options {
+    std::string self;       // The id of this node.
+    std::string directory;  // For the extra copies. It is created when the layout first has a number of replicas.
+    ExtraCopySettings copies = {};
+    std::uint64_t min_free_space = 0;  // The copies give way before the disk has only this many bytes free.
+    io::Duration verify_every = std::chrono::hours(24);
+  };
+  RemoteBlobs(Ports ports, Options options);
+
+  void run(io::TaskScope& scope);
+
+  // Returns true if the layout in this node's view assigns the blob only to other members.
+  bool is_remote(const oci::Digest& digest);
+
+  struct Read {
+    oci::Digest digest;
+    std::uint64_t size = 0;  // According to the catalog, or 0 if it is unknown. It is only a hint.
+    std::uint64_t offset = 0;
+    std::uint64_t length = 0;  // May reach past the end.
+    bool may_stream = true;    // False if the caller expects every read to fill its buffer.
+  };
+  // Opens the blob. A read of a large blob may fail later if its digest does not match (H11). Fails with
+  // ErrorCode::unavailable if no member supplies the blob.
+  io::Task<Opened> open(Read read);
+  // Returns true if another member has a replica. An extra copy does not count.
+  io::Task<Result<bool>> has_replica(oci::Digest digest);
+
+  std::uint64_t received_bytes() const { return replicas_.received_bytes; }  // Since the process started.
+  std::uint64_t copy_bytes() const { return cache_.index().bytes(); }
+
+ private:
+  class Origin;
+
+  io::Task<void> maintain_copies();
+  io::Task<Opened> open_copy(Read read);
+  blob::FetchRequest fill_request(const oci::Digest& digest, bool large);
+
+  const Ports ports_;
+  const Options options_;
+  ReplicaReader::Context replicas_;
+  blob::Cache cache_;
+  blob::Fetcher fills_;
+  io::Semaphore large_fills_;
+  io::Semaphore small_fills_;
+  PullDemand range_demand_;
+  std::atomic<bool> loaded_ = false;  // Loading removes temporary files, so no fill may begin earlier.
+};
+
+}  // namespace hansa::cluster
