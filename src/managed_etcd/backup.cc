@@ -191,7 +191,8 @@ Result<NewCluster> restore(io::Disk& disk, io::Clock& clock, io::Random& random,
                     .notes = {"Restored the metadata at revision " + std::to_string(info.revision) + " of cluster " +
                                   info.cluster + "; changes that were acknowledged later are lost.",
                               "A backup does not contain blobs. Copy the blobs directory of a former member to this "
-                              "node, or let former members join with theirs.",
+                              "node, or let former members join with theirs. With a number of replicas, each has only "
+                              "a share of the blobs, so keep the directories of all of them.",
                               "Members of the old cluster are now rejected. On each of them, move <root>/cluster away "
                               "and join with a new token. Run `hansa cluster forget` for those that will not return. "
                               "Members that rejoin raise the alarm `rewound`, because their view comes from the old "

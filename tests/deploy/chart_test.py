@@ -42,6 +42,8 @@ class Templates(ht.TestCase):
                                 ({'replicaCount': 2}, 'at least 3'), ({'mode': 'bucket'}, 'storageDriver is missing'),
                                 ({'config': BUCKET}, 'set mode to bucket'),
                                 ({'config': {'http': {'port': 80}}}, 'config.http.port is set by the chart'),
+                                ({'disk': {'blobReplicas': 4}}, 'exceeds replicaCount'),
+                                ({'disk': {'blobReplicas': 1}}, 'blobReplicas'),
                                 ({'ingress': {'enabled': True}}, 'ingress.host is missing'),
                                 ({'monitoring': monitor, 'tls': {'existingSecret': 'a'}}, 'tlsConfig is missing')]:
             self.assertIn(message, chart.template(values, check=False).stderr)
@@ -51,6 +53,18 @@ class Templates(ht.TestCase):
             return chart.workload(chart.render(values))['spec']['template']
         self.assertEqual(pod({}), pod({'replicaCount': 4}))
         self.assertNotEqual(pod({}), pod({'config': {'log': {'level': 'debug'}}}))
+
+    def test_replicas_change_without_a_restart_and_zones_come_from_a_label(self):
+        disk = {'blobReplicas': 2, 'zoneLabel': 'topology.kubernetes.io/zone'}
+        objects = chart.render({'disk': disk})
+        text, = [one['data']['config.json'] for (kind, _), one in objects.items() if kind == 'ConfigMap']
+        cluster = json.loads(text)['cluster']
+        self.assertEqual((cluster['replicas'], cluster['node']['zone']), ('2', '${env:POD_ZONE}'))
+        pod = chart.workload(objects)['spec']['template']
+        self.assertIn({'name': 'POD_ZONE', 'valueFrom': {'fieldRef': {'fieldPath': f"metadata.labels['{disk['zoneLabel']}']"}}},
+                      pod['spec']['containers'][0]['env'])
+        self.assertEqual([rule['topologyKey'] for rule in pod['spec']['topologySpreadConstraints']], [disk['zoneLabel']])
+        self.assertEqual(pod, chart.workload(chart.render({'disk': disk | {'blobReplicas': 'all'}}))['spec']['template'])
 
     def test_existing_secrets_replace_the_generated_ones(self):
         objects = chart.render({'clusterSecret': {'existingSecret': 'one'}, 'logins': {'existingSecret': 'two'}})

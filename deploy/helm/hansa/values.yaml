@@ -1,6 +1,6 @@
 # docs/how-to/run-on-kubernetes.md is the guide to this chart.
 
-# disk: a StatefulSet in which every pod stores all images on its own volume.
+# disk: a StatefulSet whose pods store the images on their own volumes.
 # bucket: a Deployment on the bucket in config.storage.storageDriver.
 mode: disk
 replicaCount: 3  # At least 3 on disks.
@@ -26,6 +26,11 @@ disk:
   # Kubernetes refuses later changes of these two. To enlarge the volumes, edit their PersistentVolumeClaims.
   size: 50Gi
   storageClass: ""   # Default: that of the cluster. It must provide block or local storage, not NFS.
+  # How many pods store each blob: all, or a number from 2 to replicaCount. Empty leaves it to `hansa cluster replicas`.
+  blobReplicas: ""
+  # The label of the pods that names their zone, such as topology.kubernetes.io/zone, which Kubernetes 1.35 copies from
+  # their nodes. The pods, the replicas of each blob and the voters of etcd are then spread over the zones.
+  zoneLabel: ""
   scaleDownFrom: 0   # To lower replicaCount, drain the last pods first, and then set this to the current count.
   maintenance: false # Start the pods without Hansa, for commands that need a stopped server.
 

@@ -104,6 +104,55 @@ TEST(ClusterHealth, MemberWithTheOnlyReplicaOfABlobMayNotStop) {
   EXPECT_TRUE(may_stop("n1", input).may);
 }
 
+// Returns six healthy members with three replicas. n1 and n2 share the first zone, and so on.
+StatusInput zoned_cluster() {
+  StatusInput input = healthy_cluster(6);
+  input.layout.replicas = 3;
+  for (std::size_t i = 0; i < 6; ++i) input.layout.attributes[input.layout.members[i]].zone = std::to_string(i / 2);
+  return input;
+}
+
+TEST(ClusterHealth, WithReplicasOnlyOneZoneMayBeDownAtATime) {
+  StatusInput input = zoned_cluster();
+  EXPECT_TRUE(degraded(input).empty());
+  EXPECT_TRUE(may_stop("n1", input).may);
+  input.members[1].state.alive = false;
+  EXPECT_TRUE(may_stop("n1", input).may);
+  EXPECT_TRUE(contains(may_stop("n3", input).reason, "fewer than two of their 3 replicas"));
+  input.layout.attributes.clear();
+  EXPECT_FALSE(may_stop("n1", input).may) << "without zones, both may store the same blob";
+  input.layout.replicas = 4;
+  EXPECT_TRUE(may_stop("n1", input).may);
+}
+
+TEST(ClusterHealth, NoMemberMayStopWhileAnotherLacksItsShare) {
+  StatusInput input = zoned_cluster();
+  input.members[4].watermark->at = {{6, 150}};
+  EXPECT_TRUE(contains(may_stop("n1", input).reason, "member n5 has its share"));
+  EXPECT_TRUE(contains(degraded(input).at(0), "member n5 is rebalancing"));
+}
+
+TEST(ClusterHealth, ClusterIsDownIfOnlyOneOfItsZonesIsAlive) {
+  StatusInput input = zoned_cluster();
+  input.members[0].state.alive = input.members[1].state.alive = input.members[2].state.alive = false;
+  EXPECT_EQ(health_of(input), Health::degraded);
+  EXPECT_TRUE(contains(may_stop("n4", input).reason, "only one zone"));
+  input.members[3].state.alive = false;
+  EXPECT_EQ(health_of(input), Health::down);
+}
+
+TEST(ClusterHealth, BlobsOfMembersThatAreDownAreCounted) {
+  StatusInput input = healthy_cluster(4);
+  input.layout.replicas = 2;
+  for (const char* other : {"n2", "n3"}) input.blobs.assign({"n1", other}, 10, {"n1", "n2"});
+  input.blobs.assign({"n3", "n4"}, 10, {"n1", "n2"});
+  EXPECT_EQ(unavailable_blobs(input), 0U) << "the members have returned since the count";
+  input.members[0].state.alive = input.members[1].state.alive = false;
+  EXPECT_EQ(under_replicated_blobs(input), 2U);
+  EXPECT_TRUE(contains(degraded(input).at(2), "pulls of 1 blobs fail"));
+  EXPECT_EQ(Json::parse(status_json(input))["members"][0]["share"], (Json{{"blobs", 2}, {"bytes", 20}}));
+}
+
 TEST(ClusterHealth, VoterNeededForTheQuorumMayNotStop) {
   StatusInput input = healthy_cluster(4);
   input.needed_voters = {"n2"};

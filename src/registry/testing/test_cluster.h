@@ -130,9 +130,17 @@ class Member {
     client_urls = std::make_unique<cluster::ClientUrlMonitor>(
         cluster::ClientUrlMonitor::Ports{.members = *members, .heartbeats = *heartbeats, .clock = clock, .log = log});
     redirects = std::make_unique<cluster::RedirectSelector>(*members, *heartbeats, *client_urls, clock,
-                                                            cluster::Route::redirect);
-    plane = std::make_unique<ReplicatedDisks>(ReplicatedDisks::Dependencies{
-        .catalog = *catalog, .blobs = *blobs, .replication = *replication, .relays = *relays, .redirects = *redirects});
+                                                            cluster::Route::redirect, extra_copies.max_bytes);
+    remote = std::make_unique<cluster::RemoteBlobs>(
+        cluster::RemoteBlobs::Ports{
+            .peers = *peer, .selector = replication->selector(), .cache = {disk, clock, random, log}},
+        cluster::RemoteBlobs::Options{.self = id_, .directory = "/data/_copies", .copies = extra_copies});
+    plane = std::make_unique<ReplicatedDisks>(ReplicatedDisks::Dependencies{.catalog = *catalog,
+                                                                            .blobs = *blobs,
+                                                                            .replication = *replication,
+                                                                            .relays = *relays,
+                                                                            .redirects = *redirects,
+                                                                            .remote = remote.get()});
     registry =
         make_registry(*catalog, *plane, random, log,
                       {.secret = "the cluster's", .max_uploads = max_uploads, .max_staleness = std::chrono::hours(1)},
@@ -144,6 +152,7 @@ class Member {
     scope = std::make_unique<io::TaskScope>(executor);
     replication->run(*scope);
     executor.post([this] { heartbeats->run(*scope); });
+    executor.post([this] { remote->run(*scope); });
     registry->serve(dispatch);
     peer->serve([this](io::NodeId from, io::PeerRequest request) {
       ++asked[request.verb];
@@ -160,6 +169,7 @@ class Member {
     sim::run(shared_.world, executor, peer->close());
     registry.reset();
     plane.reset();
+    remote.reset();
     redirects.reset();
     client_urls.reset();
     prober.reset();
@@ -228,6 +238,7 @@ class Member {
   std::vector<oci::Digest> damaged;                    // The blobs that the store has reported as corrupt.
   std::map<std::string, int> asked;                    // The number of peer requests received, by verb.
   std::size_t max_uploads = 1000;                      // Takes effect at the next start().
+  cluster::ExtraCopySettings extra_copies;             // Takes effect at the next start().
   std::unique_ptr<meta::Lease> alive;
   std::unique_ptr<catalog::Catalog> catalog;
   std::unique_ptr<blob::disk::DiskBlobStore> blobs;
@@ -240,6 +251,7 @@ class Member {
   std::unique_ptr<PeerProber> prober;
   std::unique_ptr<cluster::ClientUrlMonitor> client_urls;
   std::unique_ptr<cluster::RedirectSelector> redirects;
+  std::unique_ptr<cluster::RemoteBlobs> remote;
   std::unique_ptr<BlobPlane> plane;
   std::unique_ptr<RegistryService> registry;
   cluster::PeerDispatch dispatch;
@@ -268,11 +280,13 @@ class TestCluster {
     set_layout(ids, std::min<std::uint64_t>(count, catalog::durable_copies));
   }
 
-  void set_layout(std::vector<std::string> ids, std::uint64_t write_copies) {
+  void set_layout(std::vector<std::string> ids, std::uint64_t write_copies,
+                  std::uint64_t replicas = catalog::all_replicas) {
     catalog::ClusterLayout layout;
     layout.number = 2;
     layout.members = std::move(ids);
     layout.write_copies = write_copies;
+    layout.replicas = replicas;
     shared.must([layout](const catalog::Planning& p) -> Result<catalog::Plan> {
       meta::Commit commit{p.operation, {}, {{std::string(catalog::keys::layout), encode(layout), 0}}, {}};
       return catalog::Plan{std::move(commit), std::nullopt};

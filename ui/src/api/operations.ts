@@ -12,6 +12,10 @@ export interface Member {
   version?: string;
   alive: boolean;
   in_layout?: boolean;
+  zone?: string;
+  weight?: number;
+  share?: { blobs: number; bytes: number } | null;
+  disk_full?: boolean;
   may_stop?: boolean;
   may_stop_reason?: string;
   lag?: number;
@@ -20,7 +24,13 @@ export interface Member {
   disk_total?: number;
   disk_available?: number;
   watermark?: { full: boolean; exceptions?: number; exception_digests?: string[] } | null;
-  repair?: { pending?: number; pending_bytes?: number; fetched_bytes?: number; seconds_left?: number | null } | null;
+  repair?: {
+    pending?: number;
+    pending_bytes?: number;
+    fetched_bytes?: number;
+    surplus_bytes?: number;
+    seconds_left?: number | null;
+  } | null;
 }
 
 export interface MetadataStatus {
@@ -70,7 +80,7 @@ export interface ClusterStatus {
   cache_nodes?: CacheNode[];
   degraded?: string[];
   drift?: { rule: string; groups: string[][] }[];
-  layout?: { number?: number; members?: string[]; write_copies?: number };
+  layout?: { number?: number; members?: string[]; write_copies?: number; replicas?: number | 'all' };
   metadata?: MetadataStatus | null;
   bucket?: { stores?: { location: string; reachable: boolean }[] } | null;
   voters?: { members?: Voter[] } | null;

@@ -29,6 +29,27 @@ export function engineOf(metadata: MetadataStatus): string {
 export const nameOf = (status: ClusterStatus, id: string) =>
   status.members.find((member) => member.id === id)?.name ?? id;
 
+/** Returns how many members store each blob, or null if all do. */
+export const replicasOf = ({ layout }: ClusterStatus) =>
+  typeof layout?.replicas === 'number' ? layout.replicas : null;
+
+export function replicasText(status: ClusterStatus): string {
+  const replicas = replicasOf(status);
+  if (replicas === null)
+    return `each push is written to at least ${counted(status.layout?.write_copies ?? 0, 'replica')}`;
+  const zones = new Set(status.members.map((member) => member.zone).filter(Boolean)).size;
+  return `${replicas} replicas of each blob${zones > 0 ? ` in ${counted(zones, 'zone')}` : ''}`;
+}
+
+export function rebalancingText({ members }: ClusterStatus): string {
+  const toFetch = sum(members.map(({ repair }) => repair?.pending_bytes ?? 0));
+  const toDrop = sum(members.map(({ repair }) => repair?.surplus_bytes ?? 0));
+  if (toFetch + toDrop === 0) return 'Nothing is being moved.';
+  const seconds = Math.max(...members.map(({ repair }) => repair?.seconds_left ?? 0));
+  const left = seconds > 0 ? `, about ${durationText(seconds)} left` : '';
+  return `Rebalancing: ${sizeText(toFetch)} to fetch, ${sizeText(toDrop)} to drop${left}.`;
+}
+
 export function contentOf(status: ClusterStatus, member: Member): { tone: Tone; text: string; detail?: string } {
   if (isSingle(status)) return { tone: 'good', text: 'complete' };
   if (member.role === 'stateless') return { tone: 'quiet', text: 'cache only' };
@@ -37,7 +58,9 @@ export function contentOf(status: ClusterStatus, member: Member): { tone: Tone; 
   if (!member.in_layout) return { tone: 'quiet', text: 'none', detail: 'stores no replicas' };
   if (!member.alive) return { tone: 'bad', text: 'unavailable', detail: 'the member is down' };
   if (!member.watermark) return { tone: 'warn', text: 'unknown', detail: 'no replication progress reported yet' };
-  if (!member.watermark.full) return { tone: 'warn', text: 'backfilling', detail: missing };
+  if (member.disk_full) return { tone: 'warn', text: 'disk full', detail: 'takes no new replicas' };
+  if (!member.watermark.full)
+    return { tone: 'warn', text: replicasOf(status) ? 'rebalancing' : 'backfilling', detail: missing };
   const lacks = member.watermark.exceptions ?? 0;
   if (lacks > 0) return { tone: 'bad', text: `lacks ${counted(lacks, 'blob')}`, detail: 'no member could supply them' };
   // The member has finished its backfill and may be fetching recent pushes.

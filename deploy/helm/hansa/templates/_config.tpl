@@ -26,6 +26,12 @@ cluster:
   node:
     url: {{ include "hansa.scheme" . }}://${env:POD_NAME}.{{ $domain }}:5000
     peer: ${env:POD_NAME}.{{ $domain }}:5001
+    {{- if .Values.disk.zoneLabel }}
+    zone: ${env:POD_ZONE}
+    {{- end }}
+  {{- with .Values.disk.blobReplicas }}
+  replicas: {{ toString . | quote }}
+  {{- end }}
   discovery:
     secret: ${file:/run/hansa/cluster/secret}
     nodes:
@@ -54,9 +60,10 @@ cluster:
 {{- end }}
 {{- end -}}
 
-{{/* Running members do not use the list of nodes, so adding a pod need not restart the others. */}}
+{{/* Running members do not use the list of nodes, and reload the replicas, so neither needs a restart. */}}
 {{- define "hansa.configChecksum" -}}
 {{- $config := include "hansa.config" . | fromJson -}}
 {{- $_ := unset (dig "cluster" "discovery" dict $config) "nodes" -}}
+{{- $_ = unset $config.cluster "replicas" -}}
 {{- toJson $config | sha256sum -}}
 {{- end -}}

@@ -21,6 +21,13 @@ spec:
   {{ $key }}: {{ toJson . }}
   {{- end }}
   {{- end }}
+  {{- if and .Values.disk.zoneLabel (not .Values.topologySpreadConstraints) }}
+  topologySpreadConstraints:
+    - maxSkew: 1
+      topologyKey: {{ .Values.disk.zoneLabel }}
+      whenUnsatisfiable: DoNotSchedule
+      labelSelector: {matchLabels: {{ include "hansa.selector" . | fromYaml | toJson }}}
+  {{- end }}
   {{- with .Values.affinity | default (include "hansa.antiAffinity" . | fromYaml) }}
   affinity:
     {{- toYaml . | nindent 4 }}
@@ -62,6 +69,9 @@ spec:
       env:
         - {name: HANSA_CONTAINER, value: "1"}
         - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        {{- with .Values.disk.zoneLabel }}
+        - {name: POD_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
+        {{- end }}
         {{- with .Values.env }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- with .Values.envFrom }}
       envFrom: {{ toJson . }}

@@ -11,10 +11,16 @@
 {{- if and $disk (lt (int .Values.replicaCount) 3) -}}
   {{- fail "replicaCount must be at least 3 on disks, because fewer pods cannot lose one of them" -}}
 {{- end -}}
+{{- if and (not $disk) (or .Values.disk.blobReplicas .Values.disk.zoneLabel) -}}
+  {{- fail "disk.blobReplicas and disk.zoneLabel apply only on disks, because a bucket keeps its own replicas" -}}
+{{- end -}}
+{{- if gt (int .Values.disk.blobReplicas) (int .Values.replicaCount) -}}
+  {{- fail "disk.blobReplicas exceeds replicaCount, but each replica of a blob needs a pod of its own" -}}
+{{- end -}}
 {{- if and $disk (dig "cluster" "metadata" "etcd" nil $config) -}}
   {{- fail "config.cluster.metadata.etcd is not supported on disks, where the pods run their own etcd; remove it" -}}
 {{- end -}}
-{{- $owned := list "storage.rootDirectory" "http.address" "http.port" "http.tls.cert" "http.tls.key" "cluster.node" "cluster.discovery" "cluster.secretFile" -}}
+{{- $owned := list "storage.rootDirectory" "http.address" "http.port" "http.tls.cert" "http.tls.key" "cluster.node" "cluster.replicas" "cluster.discovery" "cluster.secretFile" -}}
 {{- if .Values.logins.enabled }}{{ $owned = append $owned "http.auth.htpasswd" }}{{ end -}}
 {{- range $path := $owned -}}
   {{- $value := $config -}}

@@ -9,6 +9,7 @@ import {
   isSingle,
   known,
   rateText,
+  replicasText,
   sumOfSeries,
   trafficOf,
 } from '../../model/cluster';
@@ -31,9 +32,8 @@ function ContentTile({ status }: { status: ClusterStatus }) {
   const tones = status.members.map((member) => contentOf(status, member).tone);
   const worst = (['bad', 'warn'] as const).find((tone) => tones.includes(tone)) ?? 'good';
   const pending = sum(status.members.map((member) => member.repair?.pending ?? 0));
-  const detail = `each push is written to at least ${counted(status.layout?.write_copies ?? 0, 'replica')}`;
   return (
-    <Tile id="tile-content" name="Content" tone={worst} detail={detail}>
+    <Tile id="tile-content" name="Content" tone={worst} detail={replicasText(status)}>
       {pending > 0 ? `${counted(pending, 'blob')} missing` : worst === 'good' ? 'complete' : 'under-replicated'}
     </Tile>
   );

@@ -5,13 +5,14 @@ import { Loading, Notice } from '../../components/states';
 import { durationText } from '../../lib/format';
 import { useInterval, useTitle } from '../../lib/hooks';
 import { paths } from '../../lib/paths';
-import { aliveText, isSingle, nameOf } from '../../model/cluster';
+import { aliveText, isSingle, nameOf, replicasOf } from '../../model/cluster';
 import { clusterOnly, prefix } from '../../settings';
 import { CacheNodes } from './CacheNodes';
 import { ClusterTiles } from './ClusterTiles';
 import { MemberTable } from './MemberTable';
 import { Metadata } from './Metadata';
 import { Replication } from './Replication';
+import { Shares } from './Shares';
 import { Throughput } from './Throughput';
 import { useClusterStatus, type Poll } from './useClusterStatus';
 
@@ -101,6 +102,7 @@ export function Members() {
           <Alarms status={status} />
           <ClusterTiles status={status} />
           <MemberTable status={status} />
+          {replicasOf(status) !== null && <Shares status={status} />}
           {status.cache_nodes && <CacheNodes nodes={status.cache_nodes} />}
           <Throughput status={status} />
           {!status.bucket && <Replication status={status} />}

@@ -1,0 +1,153 @@
+// Tests reads through a member that the layout does not assign the blob to, and the extra copies that they leave.
+#include <algorithm>
+#include <set>
+#include <span>
+
+#include "catalog/placement/placement.h"
+#include "registry/testing/test_cluster.h"
+
+namespace hansa::registry::testing {
+namespace {
+
+constexpr std::uint64_t remote_layer_size = 3'000'000;
+
+class RemoteRead : public ::testing::Test {
+ protected:
+  RemoteRead() {
+    fixture.set_layout(ids, 2, 2);
+    fixture.settle();
+    content = push_elsewhere(remote_layer_size);
+    holders = placed(content);
+    wanted = digest(content);
+  }
+  std::vector<std::string> placed(const std::string& blob) {
+    return catalog::Placement(fixture.shared.now().layout().value()->record).members_of(digest(blob));
+  }
+  // Pushes a new blob that is not assigned to n1, and stores it on both of its members.
+  std::string push_elsewhere(std::size_t size) {
+    std::string blob(size, '\0');
+    for (std::size_t i = 0; i < size; ++i) blob[i] = static_cast<char>(i % 251);
+    do {
+      blob[0] = ++variant;
+    } while (std::ranges::count(placed(blob), "n1") > 0);
+    for (const std::string& id : placed(blob)) {
+      EXPECT_TRUE(fixture[id].run(fixture[id].blobs->put(digest(blob), blob)));
+    }
+    EXPECT_TRUE(fixture[placed(blob)[0]].push_blob("team/app", blob));
+    // The upload may have been relayed to any member.
+    for (const std::string& id : ids) {
+      if (std::ranges::count(placed(blob), id) > 0) continue;
+      EXPECT_TRUE(fixture[id].run(fixture[id].blobs->drop(digest(blob), [] { return true; })));
+    }
+    fixture.shared.world.run_for(std::chrono::seconds(2));
+    return blob;
+  }
+  void restart_with(cluster::ExtraCopySettings copies) {
+    fixture.stop("n1", false);
+    entry.extra_copies = copies;
+    entry.start();
+    fixture.settle();
+  }
+  std::shared_ptr<blob::BlobReader> open(std::uint64_t offset, std::uint64_t length) {
+    BlobPull pull;
+    pull.offset = offset;
+    pull.length = length;
+    return entry.get_blob("team/app", wanted, pull).value().reader;
+  }
+  std::string read(blob::BlobReader& reader, std::uint64_t offset, std::size_t length) {
+    std::string bytes(length, '\0');
+    const auto count = entry.run(reader.read(offset, std::as_writable_bytes(std::span(bytes))));
+    return count ? bytes.substr(0, *count) : std::string(to_string(count.error().code));
+  }
+
+  const std::vector<std::string> ids{"n1", "n2", "n3", "n4", "n5"};
+  TestCluster fixture{5};
+  Member& entry = fixture["n1"];
+  char variant = 0;
+  std::string content;
+  std::vector<std::string> holders;
+  oci::Digest wanted;
+};
+
+TEST_F(RemoteRead, CopyServesLaterPullsAndExpiresWithoutEnteringTheStore) {
+  restart_with({.idle_time = std::chrono::seconds(4)});
+  for (int i = 0; i < 5; ++i) {
+    EXPECT_TRUE(entry.pull_blob("team/app", wanted) == content);
+    fixture.shared.world.run_for(std::chrono::milliseconds(1500));
+  }
+  EXPECT_EQ(entry.remote->received_bytes(), content.size());
+  EXPECT_FALSE(entry.has_file(wanted));
+  fixture.shared.world.run_for(std::chrono::seconds(5));
+  EXPECT_EQ(entry.remote->copy_bytes(), 0U);
+}
+
+TEST_F(RemoteRead, CopiesStayWithinTheirLimitAndLargerBlobsPassThrough) {
+  const std::vector<std::string> blobs{push_elsewhere(900'000), push_elsewhere(900'000), push_elsewhere(900'000),
+                                       content};
+  restart_with({.max_bytes = 2'000'000});
+  for (const std::string& blob : blobs) {
+    EXPECT_TRUE(entry.pull_blob("team/app", digest(blob)) == blob);
+    EXPECT_FALSE(entry.has_file(digest(blob)));
+    EXPECT_LE(entry.remote->copy_bytes(), 2'000'000U);
+  }
+  EXPECT_GT(entry.remote->copy_bytes(), 1'800'000U);
+}
+
+TEST_F(RemoteRead, RangeTransfersOnlyItsBytesAndFurtherRangesWork) {
+  const auto reader = open(2'000'000, 1000);
+  EXPECT_EQ(read(*reader, 2'000'000, 1000), content.substr(2'000'000, 1000));
+  EXPECT_EQ(entry.remote->received_bytes(), 1000U);
+  EXPECT_EQ(read(*reader, 7, 100), content.substr(7, 100));
+  EXPECT_EQ(open(remote_layer_size + 1, 10)->size(), remote_layer_size);
+  EXPECT_EQ(entry.remote->copy_bytes(), 0U);
+}
+
+TEST_F(RemoteRead, StreamContinuesFromAnotherReplicaWhenItsSourceStops) {
+  restart_with({.max_bytes = 0});
+  const int before = fixture[holders[0]].asked["blob.get"];
+  const auto reader = open(0, remote_layer_size);
+  EXPECT_EQ(read(*reader, 0, 1000), content.substr(0, 1000));
+  fixture.stop(holders[fixture[holders[0]].asked["blob.get"] > before ? 0 : 1], false);
+  EXPECT_TRUE(read(*reader, 1000, remote_layer_size) == content.substr(1000));
+}
+
+// A pusher skips the upload after a 200, and a mount makes the same promise.
+TEST_F(RemoteRead, PusherIsToldOnlyOfReplicasAndMovesNoData) {
+  const auto head = [this] { return entry.run(entry.registry->head_blob(entry.alice(), name("team/app"), wanted)); };
+  EXPECT_TRUE(head());
+  EXPECT_EQ(entry.remote->received_bytes(), 0U);
+  EXPECT_FALSE(entry.has_file(wanted));
+  EXPECT_TRUE(entry.pull_blob("team/app", wanted) == content);
+  for (const std::string& id : holders) fixture.stop(id);
+  EXPECT_TRUE(entry.pull_blob("team/app", wanted) == content) << "from the extra copy";
+  EXPECT_FALSE(head());
+}
+
+TEST_F(RemoteRead, BlobWithoutLiveReplicaIsUnavailableAndNotMissing) {
+  for (const std::string& id : holders) fixture.stop(id);
+  EXPECT_EQ(entry.pull_blob("team/app", wanted), to_string(ErrorCode::unavailable));
+}
+
+TEST_F(RemoteRead, RedirectsGoToReplicasUntilTheBlobIsHot) {
+  for (const std::string& id : ids) fixture.publish_watermark(id);
+  entry.start_probes();
+  fixture.shared.world.run_for(std::chrono::seconds(3));
+  const auto servers_of = [this](int pulls) {
+    std::set<std::string> servers;
+    BlobPull pull;
+    pull.may_redirect = true;
+    for (int i = 0; i < pulls; ++i) {
+      const auto target = entry.get_blob("team/app", wanted, pull).value().elsewhere;
+      servers.insert(target ? target->url.substr(7, 2) : "n1");
+    }
+    return servers;
+  };
+  const std::set<std::string> replicas(holders.begin(), holders.end());
+  EXPECT_EQ(servers_of(3), replicas);
+  EXPECT_EQ(servers_of(30).size(), ids.size());
+  fixture.shared.world.run_for(cluster::demand_half_life * 6);
+  EXPECT_TRUE(std::ranges::includes(replicas, servers_of(3)));
+}
+
+}  // namespace
+}  // namespace hansa::registry::testing
