@@ -114,11 +114,11 @@ void ClusterRuntime::attach_remote_blobs() {
   const std::uint64_t min_free = cluster::effective_min_free(space, parts_.options.cluster->min_free_space);
   remote_blobs_ = std::make_unique<cluster::RemoteBlobs>(
       cluster::RemoteBlobs::Ports{.peers = *ports.peers,
+                                  .members = *members_,
                                   .selector = replication_->selector(),
                                   .cache = {ports.disk, ports.clock, ports.random, ports.log}},
       // No repository of an imported layout can have this name.
-      cluster::RemoteBlobs::Options{.self = parts_.identity.node,
-                                    .directory = parts_.options.root + "/_copies",
+      cluster::RemoteBlobs::Options{.directory = parts_.options.root + "/_copies",
                                     .copies = parts_.options.cluster->extra_copies,
                                     .min_free_space = min_free,
                                     .verify_every = parts_.options.verify_every});

@@ -66,7 +66,10 @@ void RemoteBlobs::run(io::TaskScope& scope) {
 
 bool RemoteBlobs::is_remote(const oci::Digest& digest) {
   const auto placement = ports_.selector.placement();
-  return placement && !(*placement)->assigns(options_.self, digest);
+  if (!placement || !(*placement)->is_partial()) return false;
+  const auto members = ports_.members.members();
+  const MemberState* self = members.find(ports_.members.self());
+  return (self != nullptr && self->load.full) || !(*placement)->assigns(ports_.members.self().value(), digest);
 }
 
 io::Task<void> RemoteBlobs::maintain_copies() {

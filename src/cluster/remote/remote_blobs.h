@@ -28,11 +28,11 @@ class RemoteBlobs {
   using Opened = Result<std::shared_ptr<blob::BlobReader>>;
   struct Ports {
     io::PeerNetwork& peers;
+    const Membership& members;
     PeerSelector& selector;
     blob::CachePorts cache;
   };
   struct Options {
-    std::string self;       // The id of this node.
     std::string directory;  // For the extra copies. It is created when the layout first has a number of replicas.
     ExtraCopySettings copies = {};
     std::uint64_t min_free_space = 0;  // The copies give way before the disk has only this many bytes free.
@@ -42,7 +42,7 @@ class RemoteBlobs {
 
   void run(io::TaskScope& scope);
 
-  // Returns true if the layout in this node's view assigns the blob only to other members.
+  // Returns true if the layout in this node's view assigns the blob only to other members, or if this node is full.
   bool is_remote(const oci::Digest& digest);
 
   struct Read {
