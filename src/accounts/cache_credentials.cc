@@ -108,8 +108,7 @@ io::Task<Result<void>> CacheCredentials::revoke(std::string id) {
   co_return Result<void>{};
 }
 
-io::Task<Result<std::shared_ptr<const CacheCredentialRecord>>> CacheCredentials::check(std::string credential,
-                                                                                       std::string client) {
+CacheCredentials::Checked CacheCredentials::find(std::string credential, std::string client, bool recent) {
   const auto refusal = [] {
     return make_error(ErrorCode::denied, Subject::request,
                       "the credential of the cache node is wrong or has been revoked; see hansa cache create");
@@ -119,8 +118,14 @@ io::Task<Result<std::shared_ptr<const CacheCredentialRecord>>> CacheCredentials:
     co_return refusal();
   }
   const std::string key = cache_key(id);
-  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, std::move(client)));
-  HANSA_CO_TRY(auto record, co_await reader_.read<CacheCredentialRecord>(point, key));
+  std::shared_ptr<const CacheCredentialRecord> record;
+  if (recent) {
+    HANSA_CO_TRY(record, co_await reader_.read_recent<CacheCredentialRecord>(key));
+  }
+  if (record == nullptr) {
+    HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, std::move(client)));
+    HANSA_CO_TRY(record, co_await reader_.read<CacheCredentialRecord>(point, key));
+  }
   const std::string hash = hash_of_cache_secret(credential.substr(id.size() + 1));
   if (record == nullptr || !crypto::equal_in_constant_time(record->hash, hash)) co_return refusal();
   co_return record;

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "accounts/record_reader.h"
@@ -35,11 +36,21 @@ class CacheCredentials {
   Result<bool> any();
   // Fails with ErrorCode::not_found.
   io::Task<Result<void>> revoke(std::string id);
+
+  using Checked = io::Task<Result<std::shared_ptr<const CacheCredentialRecord>>>;
   // Returns the record of a credential that `client` presents. An acknowledged revocation holds as it does for API keys
   // (record_reader.h). Fails with ErrorCode::denied if the credential is malformed, wrong or revoked.
-  io::Task<Result<std::shared_ptr<const CacheCredentialRecord>>> check(std::string credential, std::string client);
+  Checked check(std::string credential, std::string client) {
+    return find(std::move(credential), std::move(client), false);
+  }
+  // Like check(), but passes no barrier if the local view has the credential, and so may miss a recent revocation.
+  Checked check_recent(std::string credential, std::string client) {
+    return find(std::move(credential), std::move(client), true);
+  }
 
  private:
+  Checked find(std::string credential, std::string client, bool recent);
+
   catalog::Catalog& catalog_;
   RecordReader& reader_;
   io::Random& random_;

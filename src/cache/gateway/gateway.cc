@@ -20,6 +20,16 @@ std::string field_of(const http::Headers& headers, std::string_view name) {
   return std::string(headers.get(name).value_or(""));
 }
 
+// A client must not reach these paths through its cache node. A proxy may have left a prefix before them.
+bool is_own_read(const http::Request& request, std::string_view path) {
+  const bool reads = request.method == http::Method::get || request.method == http::Method::head;
+  return reads && !request.headers.get(client_header) && request.path().ends_with(path);
+}
+
+bool is_heartbeat(const http::Request& request) {
+  return is_own_read(request, heartbeat_path);
+}
+
 http::Response with_verdict(http::Response response, std::string_view verdict) {
   response.headers.set(cache_header, std::string(verdict));
   return response;
@@ -51,8 +61,12 @@ std::string Gateway::client_authority() const {
 }
 
 io::Task<http::Response> Gateway::handle(http::Request& request, const http::Handler& api) {
-  const auto credential = co_await ports_.credentials.check(field_of(request.headers, cache_header),
-                                                            http::client_network(request.connection.client));
+  std::string presented = field_of(request.headers, cache_header);
+  std::string client = http::client_network(request.connection.client);
+  // With a barrier for each heartbeat, an idle site would cause requests to a bucket, and read leases.
+  auto check = is_heartbeat(request) ? ports_.credentials.check_recent(std::move(presented), std::move(client))
+                                     : ports_.credentials.check(std::move(presented), std::move(client));
+  const auto credential = co_await std::move(check);
   if (!credential) {
     // Without a verdict, the cache node tries another store node.
     if (credential.error().code != ErrorCode::denied) co_return api::error_response(credential.error());
@@ -66,15 +80,11 @@ io::Task<http::Response> Gateway::handle(http::Request& request, const http::Han
 }
 
 Gateway::Answer Gateway::dispatch(http::Request& request, const Credential& credential, const http::Handler& api) {
-  // This comes first, so that a client cannot reach the paths below through its cache node.
   if (request.headers.get(client_header)) co_return co_await relay(request, credential, api);
-  const bool head = request.method == http::Method::head;
-  // A proxy may or may not have removed the prefix of http.externalUrl.
-  const bool wants_blob = request.path().ends_with(blob_path);
-  if ((!head && request.method != http::Method::get) || (!wants_blob && !request.path().ends_with(heartbeat_path))) {
+  if (!is_heartbeat(request) && !is_own_read(request, blob_path)) {
     co_return make_error(ErrorCode::not_found, Subject::request, "no such endpoint for cache nodes");
   }
-  auto answer = wants_blob ? granted_blob(request, credential) : heartbeat(request, credential);
+  auto answer = is_heartbeat(request) ? heartbeat(request, credential) : granted_blob(request, credential);
   HANSA_CO_TRY(http::Response response, co_await std::move(answer));
   response.headers.set("Cache-Control", "no-store");
   co_return response;
