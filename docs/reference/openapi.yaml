@@ -526,6 +526,20 @@ components:
         metadata: {type: object, description: The state of the metadata store. Its fields depend on the store.}
         voters: {type: object, description: The state of the managed etcd.}
         bucket: {type: object, description: 'Replaces layout, voters, balancing and under_replicated_blobs on a bucket.'}
+        cache_nodes:
+          type: array
+          description: The running cache nodes. Absent if there is no credential for any.
+          items:
+            type: object
+            properties:
+              site: {type: string}
+              url: {type: string}
+              credential: {type: string, description: The id of its credential.}
+              version: {type: string}
+              cache_bytes: {type: integer}
+              cache_limit: {type: integer}
+              hits: {type: integer}
+              misses: {type: integer}
         history: {type: object, description: The throughput of each member in the last ten minutes.}
     Member:
       type: object
