@@ -201,14 +201,14 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> Store::create_staged(std::string i
   auto work = [this, &id, algorithm]() -> Result<std::shared_ptr<StagedBlob>> {
     if (!is_staging_id(id)) return invalid_staging_id(id);
     HANSA_TRY(auto file, disk_.open(paths_.staged(id), io::OpenMode::create_new));
-    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(file), algorithm, headroom_);
+    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(file), algorithm, headroom_, background_);
   };
   co_return co_await io::blocking(io::Pool::disk, std::move(work));
 }
 
 io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reserve_staged(std::string id, oci::Algorithm algorithm) {
   if (!is_staging_id(id)) co_return invalid_staging_id(id);
-  auto staged = std::make_shared<DiskStaged>(id, paths_.staged(id), nullptr, algorithm, headroom_);
+  auto staged = std::make_shared<DiskStaged>(id, paths_.staged(id), nullptr, algorithm, headroom_, background_);
   staged->make_file_later(disk_);
   co_return std::shared_ptr<StagedBlob>(std::move(staged));
 }
@@ -221,7 +221,7 @@ io::Task<Result<std::shared_ptr<StagedBlob>>> Store::reopen_staged(std::string i
       return make_error(ErrorCode::not_found, Subject::upload, "no such upload");
     }
     if (!file) return file.error();
-    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(*file), algorithm, headroom_);
+    return std::make_shared<DiskStaged>(id, paths_.staged(id), std::move(*file), algorithm, headroom_, background_);
   };
   HANSA_CO_TRY(auto staged, co_await io::blocking(io::Pool::disk, std::move(open)));
   auto rehash = [&staged] { return staged->rehash_piece(); };
@@ -280,8 +280,11 @@ io::Task<Result<DurabilityReceipt>> Store::finish(std::shared_ptr<StagedBlob> st
     HANSA_CO_TRY(actual, co_await digest_of(file, expected.algorithm()));
   }
   HANSA_CO_CHECK(check_digest(actual, expected));
-  auto work = [this, &file, &expected] { return install(file, expected); };
-  co_return co_await io::blocking(io::Pool::sync, std::move(work));
+  std::unique_ptr<io::File> replaced;
+  auto work = [this, &file, &expected, &replaced] { return install(file, expected, &replaced); };
+  auto receipt = co_await io::blocking(io::Pool::sync, std::move(work));
+  if (replaced) co_await background_.close(std::move(replaced));
+  co_return receipt;
 }
 
 io::Task<Result<DurabilityReceipt>> Store::finish_with(std::shared_ptr<StagedBlob> staged, std::string last,
@@ -319,7 +322,7 @@ Result<DurabilityReceipt> Store::put_now(const oci::Digest& digest, const std::s
   }
   const std::string id = std::string(put_prefix) + random_.hex(16);
   HANSA_TRY(auto file, disk_.open(paths_.staged(id), io::OpenMode::create_new));
-  DiskStaged staged(id, paths_.staged(id), std::move(file), digest.algorithm(), headroom_);
+  DiskStaged staged(id, paths_.staged(id), std::move(file), digest.algorithm(), headroom_, background_);
   auto done = staged.append_now(as_bytes(content));
   Result<DurabilityReceipt> receipt = done ? install(staged, digest) : Result<DurabilityReceipt>(done.error());
   if (!receipt) {

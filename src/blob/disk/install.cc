@@ -9,6 +9,8 @@ namespace {
 
 // The sidecar of a smaller blob is not fsynced. Hashing the blob again after a power failure is faster than an fsync.
 constexpr std::uint64_t synced_sidecar_from = MiB;
+// Freeing the blocks of a file of this size takes long enough to delay other users of the locks.
+constexpr std::uint64_t slow_to_free_from = MiB;
 const std::string unsynced_name = "unsynced-";
 constexpr std::size_t max_unsynced = 3;
 
@@ -118,14 +120,15 @@ Result<void> Store::sync_staged(DiskStaged& staged, const oci::Digest& digest, c
   return std::move(synced).error().with_context("the blob could not be made durable");
 }
 
-Result<DurabilityReceipt> Store::install(DiskStaged& staged, const oci::Digest& digest) {
+Result<DurabilityReceipt> Store::install(DiskStaged& staged, const oci::Digest& digest,
+                                         std::unique_ptr<io::File>* replaced) {
   HANSA_CHECK(staged.settle());
   HANSA_CHECK(check_still_linked(staged));
   const ChunkSums sums = staged.sums();
   HANSA_CHECK(make_directory(digest));
   auto synced = sync_staged(staged, digest, sums);
   Result<DurabilityReceipt> receipt =
-      synced ? install_locked(staged, digest, sums) : Result<DurabilityReceipt>(synced.error());
+      synced ? install_locked(staged, digest, sums, replaced) : Result<DurabilityReceipt>(synced.error());
   if (!receipt) {
     // Free the sidecar's space. The checksums are still in memory.
     auto removed = disk_.remove(paths_.staged_sidecar(staged.id()));
@@ -146,11 +149,15 @@ void Store::install_sidecar(const std::string& id, const oci::Digest& digest) {
                {{"error", removed.error().message}});
 }
 
-Result<DurabilityReceipt> Store::install_locked(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums) {
+Result<DurabilityReceipt> Store::install_locked(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums,
+                                                std::unique_ptr<io::File>* replaced) {
   HANSA_CHECK(check_still_linked(staged));
   const std::uint64_t unsynced = unsynced_names_;
   const MutexLock guard(lock_of(digest));
   const bool existed_before = disk_.info(paths_.file(digest)).has_value();
+  if (existed_before && replaced != nullptr && staged.size() >= slow_to_free_from) {
+    if (auto old = disk_.open(paths_.file(digest), io::OpenMode::read)) *replaced = *std::move(old);
+  }
   // Replace any existing file, since it may be corrupt. Up to this point the upload is unchanged and can be retried.
   const bool keep = mutant(Mutant::corrupt_file_kept) && existed_before;
   HANSA_CHECK(keep ? disk_.remove(staged.path()) : disk_.rename(staged.path(), paths_.file(digest)));

@@ -10,6 +10,7 @@
 namespace hansa::blob::disk {
 namespace {
 constexpr std::uint64_t writeback_step = 2 * MiB;  // Keeps the final fsync short (T5).
+constexpr std::uint64_t device_flush_step = 16 * MiB;
 // For less data, waking a second thread takes about as long as it saves.
 constexpr std::size_t min_parallel_append = 128 * KiB;
 
@@ -27,9 +28,14 @@ DiskStaged::~DiskStaged() {
 }
 
 io::Task<Result<void>> DiskStaged::append(ConstBytes data) {
-  if (data.size() >= min_parallel_append) co_return co_await hash_while_writing(data);
+  const std::uint64_t steps = size_ / device_flush_step;
   auto work = [this, data] { return append_now(data); };
-  co_return co_await io::blocking(io::Pool::disk, std::move(work));
+  auto append =
+      data.size() < min_parallel_append ? io::blocking(io::Pool::disk, std::move(work)) : hash_while_writing(data);
+  HANSA_CO_CHECK(co_await std::move(append));
+  io::TaskContext& context = co_await io::current_context();
+  if (size_ / device_flush_step > steps) background_.flush_device(context.executor());
+  co_return Result<void>{};
 }
 
 // Both jobs are submitted at once. A spawned task would start only after the event loop has received the next piece.

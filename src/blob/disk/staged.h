@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "blob/disk/background_io.h"
 #include "blob/disk/headroom.h"
 #include "blob/disk/sidecar.h"
 #include "blob/store.h"
@@ -15,8 +16,13 @@ namespace hansa::blob::disk {
 class DiskStaged final : public StagedBlob {
  public:
   DiskStaged(std::string id, std::string path, std::unique_ptr<io::File> file, oci::Algorithm algorithm,
-             const Headroom& headroom)
-      : id_(std::move(id)), path_(std::move(path)), file_(std::move(file)), hasher_(algorithm), headroom_(headroom) {}
+             const Headroom& headroom, BackgroundIo& background)
+      : id_(std::move(id)),
+        path_(std::move(path)),
+        file_(std::move(file)),
+        hasher_(algorithm),
+        headroom_(headroom),
+        background_(background) {}
   ~DiskStaged() override;
   DiskStaged(const DiskStaged&) = delete;
   DiskStaged& operator=(const DiskStaged&) = delete;
@@ -60,6 +66,7 @@ class DiskStaged final : public StagedBlob {
   oci::Hasher hasher_;
   ChunkSummer summer_;
   const Headroom& headroom_;
+  BackgroundIo& background_;
   std::uint64_t size_ = 0;
   std::uint64_t flushed_ = 0;  // Writeback has been started up to this offset.
   bool has_tail_ = false;      // A failed append left bytes beyond size_.

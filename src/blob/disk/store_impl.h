@@ -37,6 +37,7 @@ class Store final : public DiskBlobStore {
         options_(std::move(options)),
         paths_(options_.root),
         headroom_(disk, options_.root, options_.headroom),
+        background_(disk, paths_.staging()),
         open_blobs_(options_.open_blobs, options_.chunk_memory),
         unchecked_(options_.unchecked),
         started_at_(options_.current_tick()) {}
@@ -118,9 +119,12 @@ class Store final : public DiskBlobStore {
   Result<void> sync_directory(const oci::Digest& digest);
   void note_synced(const std::string& directory, std::uint64_t unsynced);
   void note_unsynced_name(const oci::Digest& digest);
-  Result<DurabilityReceipt> install(DiskStaged& staged, const oci::Digest& digest);
+  // If a large file is replaced, stores it in `replaced`, so that the caller decides when its blocks are freed.
+  Result<DurabilityReceipt> install(DiskStaged& staged, const oci::Digest& digest,
+                                    std::unique_ptr<io::File>* replaced = nullptr);
   Result<void> sync_staged(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums);
-  Result<DurabilityReceipt> install_locked(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums);
+  Result<DurabilityReceipt> install_locked(DiskStaged& staged, const oci::Digest& digest, const ChunkSums& sums,
+                                           std::unique_ptr<io::File>* replaced);
   void install_sidecar(const std::string& id, const oci::Digest& digest);
   void abandon_staged(DiskStaged& staged, const oci::Digest& digest);
   bool can_keep_unsynced();
@@ -162,6 +166,7 @@ class Store final : public DiskBlobStore {
   DiskStoreOptions options_;
   BlobPaths paths_;
   Headroom headroom_;
+  BackgroundIo background_;
   OpenBlobs open_blobs_;
   std::atomic<bool> unchecked_;
   std::atomic<std::uint64_t> unlisted_ = 0;
