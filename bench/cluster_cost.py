@@ -31,11 +31,11 @@ def cpu_seconds(pids):
     return total / 1e9
 
 
-def load(url, path, pids, headers=None, seconds=SECONDS):
+def load(url, path, pids, headers=None, seconds=SECONDS, connections=CONNECTIONS):
     """Returns (CPU µs per request, requests per second, requests)."""
     before = cpu_seconds(pids)
     fields = [f'--header={name}: {value}' for name, value in ({'Accept': ht.OCI_MANIFEST} | (headers or {})).items()]
-    done = subprocess.run(['wrk', '-t1', f'-c{CONNECTIONS}', f'-d{seconds}s', *fields, url + path],
+    done = subprocess.run(['wrk', '-t1', f'-c{connections}', f'-d{seconds}s', *fields, url + path],
                           capture_output=True, text=True, check=True)
     cpu = cpu_seconds(pids) - before
     if 'Non-2xx' in done.stdout:
