@@ -47,6 +47,9 @@ class BucketCluster final : public SimMembers {
   // Empties the member's disk. REQUIRES: not running.
   void wipe(std::size_t i) { roll_back_disk(machines_[i], nullptr); }
   void cut_from(BucketModel& service, std::size_t i) { service.cut(machines_[i].name); }
+  void cut_from_metadata(std::size_t i) override {
+    cut_from(options_.log_in_table ? services_.back() : services_.front(), i);
+  }
   // Ends all partitions and outages.
   void heal();
   // Restarts the members whose start has failed, as a service manager would do.

@@ -178,14 +178,17 @@ int main(int argc, char** argv) {
     total.events += outcome.events;
     total.acknowledged += outcome.acknowledged;
     total.crashes += outcome.crashes;
+    total.leased_reads += outcome.leased_reads;
     total.time += outcome.time;
   }
   const auto minutes = std::chrono::duration_cast<std::chrono::minutes>(total.time).count();
   std::printf(
-      "%llu seeds from %llu: %llu failed; %lld virtual minutes, %llu events, %llu acknowledged %s, %llu crashes\n",
+      "%llu seeds from %llu: %llu failed; %lld virtual minutes, %llu events, %llu acknowledged %s, %llu crashes, "
+      "%llu leased reads\n",
       static_cast<unsigned long long>(options.seeds), static_cast<unsigned long long>(options.from),
       static_cast<unsigned long long>(failed), static_cast<long long>(minutes),
       static_cast<unsigned long long>(total.events), static_cast<unsigned long long>(total.acknowledged),
-      options.run.workload == Workload::oracle ? "requests" : "pushes", static_cast<unsigned long long>(total.crashes));
+      options.run.workload == Workload::oracle ? "requests" : "pushes", static_cast<unsigned long long>(total.crashes),
+ static_cast<unsigned long long>(total.leased_reads));
   return failed == 0 ? 0 : 1;
 }

@@ -31,15 +31,25 @@ void collect_world_totals(Outcome& outcome, const World& world) {
   outcome.time = world.now();
 }
 
+// A quarter of the runs have no leases, so that barriers are still tested for every kind of read.
+ReadLeases draw_read_leases(const SeedRun& run, const World& world) {
+  constexpr std::array<int, 4> lengths_ms = {0, 400, 1000, 2000};
+  auto draw = world.random("read leases");
+  if (run.without.contains("leases")) return {.longest = {}};
+  return {.longest = std::chrono::milliseconds(drawn_from(lengths_ms, draw)), .differ = draw.one_in(4)};
+}
+
 // `make_workload(cluster)` constructs the workload.
 template <class MakeWorkload>
-Outcome run_with(World& world, const SimClusterOptions& options, MakeWorkload make_workload) {
+Outcome run_with(const SeedRun& run, World& world, const SimClusterOptions& options, MakeWorkload make_workload) {
   Outcome outcome;
   {
     SimCluster cluster(world, options);
+    cluster.set_read_leases(draw_read_leases(run, world));
     auto workload = make_workload(cluster);
     workload.run_all();
     collect_workload_results(outcome, workload);
+    outcome.leased_reads = cluster.leased_reads();
     for (const auto& key : cluster.versions().dropped()) {
       outcome.violations.push_back("P12 violated: an older member dropped a newer member's field from " + key);
     }
@@ -66,7 +76,7 @@ Outcome run_on_cluster(const SeedRun& run, World& world, SimRandom& draw, io::Du
   options.mixed_versions = mixed && world.random("versions of members").one_in(4);
   set_grace(options.node, grace);
   const bool old = draw.one_in(4);
-  return run_with(world, options, [&](SimCluster& cluster) {
+  return run_with(run, world, options, [&](SimCluster& cluster) {
     if (old) cluster.etcd().version = "3.4.23";
     return make_workload(cluster);
   });
@@ -125,7 +135,7 @@ Outcome run_memory(const SeedRun& run, bool verbose) {
   MemoryOptions work;
   if (run.operations != 0) work.rounds = run.operations;
   work.partitions = !run.without.contains("network");
-  return run_with(world, options, [&](SimCluster& cluster) { return MemoryRun(world, cluster, grace, work); });
+  return run_with(run, world, options, [&](SimCluster& cluster) { return MemoryRun(world, cluster, grace, work); });
 }
 
 BucketClusterOptions draw_bucket_cluster(SimRandom& draw) {
@@ -163,6 +173,7 @@ Outcome run_bucket(const SeedRun& run, bool verbose) {
   Outcome outcome;
   {
     BucketCluster cluster(world, options);
+    cluster.set_read_leases(draw_read_leases(run, world));
     const auto run_workload = [&outcome](auto workload) {
       workload.run_all();
       collect_workload_results(outcome, workload);
@@ -172,6 +183,7 @@ Outcome run_bucket(const SeedRun& run, bool verbose) {
     } else {
       run_workload(BucketPushPull(world, cluster, work));
     }
+    outcome.leased_reads = cluster.leased_reads();
   }
   collect_world_totals(outcome, world);
   return outcome;

@@ -18,9 +18,9 @@
 
 namespace hansa::sim {
 
-// The kinds of fault that SeedRun::without can disable.
+// The kinds of fault that SeedRun::without can disable. Without "leases", every read passes a barrier.
 inline constexpr std::string_view fault_kinds[] = {"crashes", "disks",    "corruption", "churn",  "network",
-                                                   "etcd",    "versions", "restores",   "clones", "bucket"};
+                                                   "etcd",    "versions", "restores",   "clones", "bucket", "leases"};
 
 enum class Workload : std::uint8_t {
   node,       // Clients on one node (push_pull.h).
@@ -49,6 +49,7 @@ struct Outcome {
   std::uint64_t events = 0;
   std::uint64_t acknowledged = 0;  // Pushes, or requests in the oracle workload.
   std::uint64_t crashes = 0;
+  std::uint64_t leased_reads = 0;
   io::Duration time{};
   std::vector<std::string> violations;
 };

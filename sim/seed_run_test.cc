@@ -15,8 +15,8 @@ TEST(SeedRunTest, MinimiseRemovesWhatTheFailureDoesNotNeed) {
   EXPECT_EQ(command_of(smaller),
             "./dev sim --cluster --seeds 1 --from 42 --members 2 --clients 1 --operations 5 --without bucket "
             "--without churn "
-            "--without clones --without crashes --without disks --without etcd --without restores --without versions "
-            "--trace");
+            "--without clones --without crashes --without disks --without etcd --without leases "
+            "--without restores --without versions --trace");
 }
 
 TEST(SeedRunTest, MinimiseKeepsARunThatCannotBeReduced) {

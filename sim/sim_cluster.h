@@ -69,6 +69,7 @@ class SimCluster final : public SimMembers {
 
   // Cuts the member off from all etcd endpoints, or from one (0 to 2). The cut persists across restarts.
   void cut_from_etcd(std::size_t i, std::optional<std::size_t> endpoint = std::nullopt);
+  void cut_from_metadata(std::size_t i) override { cut_from_etcd(i); }
   static std::string endpoint(std::size_t n) { return "etcd-" + std::to_string(n); }
   static constexpr std::size_t endpoints = 3;
   // Ends all partitions and etcd outages.

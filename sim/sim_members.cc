@@ -10,6 +10,10 @@ namespace {
 
 constexpr io::Duration start_retry_delay = std::chrono::seconds(1);
 
+std::uint64_t leased_reads_of(node::Node& node) {
+  return node.status().LEASED;
+}
+
 }  // namespace
 
 SimMembers::Machine::Machine(World& world, const std::string& machine, bool verbose)
@@ -34,6 +38,7 @@ io::Task<void> SimMembers::start_node(Machine* machine, std::shared_ptr<Process>
       if (&machines_[i] == machine) customise_(i, ports, options);
     }
     options.root = data_root;
+    options.cluster->read_lease = draw_read_lease();
     options.own_metadata_thread = false;
     auto started = co_await node::Node::start(ports, std::move(options));
     if (started) {
@@ -76,6 +81,7 @@ void SimMembers::end(Machine& machine) {
   run(world_, machine.executor, process.requests.close());
   run(world_, machine.executor, process.peer.close());
   run(world_, machine.executor, process.starting.close());
+  if (process.node) earlier_leased_reads_ += leased_reads_of(*process.node);
   if (process.node) run(world_, machine.executor, process.node->stop());
   process.node.reset();
   machine.process.reset();
@@ -149,6 +155,39 @@ bool SimMembers::wait_until_joined(io::Duration limit) {
     world_.run_for(poll_interval);
   }
   return false;
+}
+
+void SimMembers::cut_from_peers(std::size_t i) {
+  for (std::size_t other = 0; other < size(); ++other) {
+    if (other != i) cut(i, other);
+  }
+}
+
+io::Duration SimMembers::end_pauses() {
+  io::Duration end = world_.now();
+  for (Machine& machine : machines_) end = std::max(end, machine.executor.cancel_scheduled_pause());
+  return end - world_.now();
+}
+
+io::Duration SimMembers::draw_read_lease() {
+  return leases_.differ ? leases_.longest * static_cast<int>(lease_random_.below(3)) / 2 : leases_.longest;
+}
+
+// A writer waits a tenth longer than a lease lasts. That covers its own clock running fast while the reader's is slow.
+std::int64_t SimMembers::max_drift() const {
+  constexpr std::int64_t with_leases = 45'000;
+  constexpr std::int64_t without_leases = 200'000;
+  return leases_.longest > io::Duration::zero() ? with_leases : without_leases;
+}
+
+std::uint64_t SimMembers::leased_reads(std::size_t i) const {
+  return ready(i) ? leased_reads_of(*node(i)) : 0;
+}
+
+std::uint64_t SimMembers::leased_reads() const {
+  std::uint64_t reads = earlier_leased_reads_;
+  for (std::size_t i = 0; i < size(); ++i) reads += leased_reads(i);
+  return reads;
 }
 
 void SimMembers::log_status() {

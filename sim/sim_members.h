@@ -27,6 +27,12 @@ namespace hansa::sim {
 
 inline constexpr std::string_view data_root = "/data";
 
+// The members' setting cluster.readLease.
+struct ReadLeases {
+  io::Duration longest = node::ClusterOptions().read_lease;  // 0 means a barrier for every read.
+  bool differ = false;  // Each process gets all of `longest`, a half or nothing, as while the setting is being changed.
+};
+
 class SimMembers {
  public:
   virtual ~SimMembers() = default;
@@ -68,6 +74,20 @@ class SimMembers {
   // Silently drops messages in one direction.
   void lose(std::size_t from, std::size_t to) { network_.lose(machines_[from].id, machines_[to].id); }
   void cut(std::size_t i, std::size_t j) { network_.cut(machines_[i].id, machines_[j].id); }
+
+  void cut_from_peers(std::size_t i);
+  virtual void cut_from_metadata(std::size_t i) = 0;  // From etcd, or from the service that has the commit log.
+
+  // Cancels the pauses that are scheduled, and returns the time until the last current one ends.
+  io::Duration end_pauses();
+
+  void set_read_leases(ReadLeases leases) { leases_ = leases; }  // Applies to processes that start later.
+  const ReadLeases& read_leases() const { return leases_; }
+  // Returns by how many parts per million a clock may run fast or slow without breaking a promise.
+  std::int64_t max_drift() const;
+  // Counts the reads that were answered under a lease, by the member's current process or by all that have ever run.
+  std::uint64_t leased_reads(std::size_t i) const;
+  std::uint64_t leased_reads() const;
 
   // Logs each member's cluster status, for debugging with --trace.
   void log_status();
@@ -157,6 +177,11 @@ class SimMembers {
   io::Task<void> start_node(Machine* machine, std::shared_ptr<Process> process);
   void end(Machine& machine);
   bool all_ready() const;
+  io::Duration draw_read_lease();
+
+  ReadLeases leases_;
+  SimRandom lease_random_ = world_.random("read leases of members");
+  std::uint64_t earlier_leased_reads_ = 0;  // Of the processes that have ended.
 };
 
 }  // namespace hansa::sim

@@ -16,7 +16,7 @@ PROGRAM = pathlib.Path(__file__).resolve().parent.parent / 'build' / 'release' /
 LIMITS = PROGRAM.parents[2] / 'docs' / 'design' / 'limits.md'
 MAX_BATCH = 100  # Seeds per process.
 SUMMARY = re.compile(r'^(\d+) seeds from \d+: (\d+) failed; (\d+) virtual minutes, (\d+) events, (\d+) acknowledged \w+, '
-                     r'(\d+) crashes\n', re.MULTILINE)
+                     r'(\d+) crashes, (\d+) leased reads\n', re.MULTILINE)
 USAGE_ERROR = 2  # The exit status of hansa_sim for invalid options.
 
 
@@ -27,6 +27,7 @@ class Totals(typing.NamedTuple):
     events: int = 0
     acknowledged: int = 0
     crashes: int = 0
+    leased_reads: int = 0
 
 
 def preload_tcmalloc():
@@ -100,7 +101,7 @@ def main():
     total = run([PROGRAM, *others], range(options.first, options.first + options.seeds))
     print(f'{total.seeds} seeds from {options.first}: {total.failed} failed; {total.minutes} virtual minutes, '
           f'{total.events} events, {total.acknowledged} acknowledged {"requests" if "--oracle" in others else "pushes"}, '
-          f'{total.crashes} crashes')
+          f'{total.crashes} crashes, {total.leased_reads} leased reads')
     return 1 if total.failed else 0
 
 

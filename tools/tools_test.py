@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.fast, pytest.mark.release_only]
 
 SIMULATOR_THAT_CRASHES_AT_SEED_250 = '''
 [ "$4" -le 250 ] && [ $(($4 + $2)) -gt 250 ] && kill -KILL $$
-echo "$2 seeds from $4: 0 failed; $2 virtual minutes, 0 events, 0 acknowledged pushes, 0 crashes"
+echo "$2 seeds from $4: 0 failed; $2 virtual minutes, 0 events, 0 acknowledged pushes, 0 crashes, 0 leased reads"
 '''
 
 

@@ -1,5 +1,7 @@
 #include "sim/ports/clock.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 #include "sim/ports/random.h"
 
@@ -21,15 +23,24 @@ void SimClock::suspend(io::Duration by) {
   wall_offset_ += by;
 }
 
+void SimClock::stop_monotonic(io::Duration duration) {
+  stopped_at_ = awake();
+  stopped_ = world_.now() + duration - stopped_at_;
+}
+
+io::Duration SimClock::awake() const {
+  return std::max(stopped_at_, world_.now() - stopped_);
+}
+
 void SimClock::set_drift(std::int64_t parts_per_million) {
   HANSA_ASSERT(parts_per_million > -kMillion, "a monotonic clock never goes back");
   drift_until_now_ = drift();
-  drift_since_ = world_.now();
+  drift_since_ = awake();
   drift_rate_ = parts_per_million;
 }
 
 io::Duration SimClock::drift() const {
-  return drift_until_now_ + (world_.now() - drift_since_) / kMillion * drift_rate_;
+  return drift_until_now_ + (awake() - drift_since_) / kMillion * drift_rate_;
 }
 
 }  // namespace hansa::sim

@@ -121,6 +121,19 @@ TEST(SimClock, EachClockCanBeChangedIndependently) {
   EXPECT_EQ(clock.monotonic() - monotonic, std::chrono::seconds(1001));
 }
 
+TEST(SimClock, OnlyTheMonotonicClockStops) {
+  World world;
+  SimClock clock(world, "node");
+  const auto monotonic = clock.monotonic();
+  const auto boot = clock.boot();
+  clock.stop_monotonic(std::chrono::seconds(3));
+  world.run_for(std::chrono::seconds(2));
+  EXPECT_EQ(clock.monotonic(), monotonic);
+  world.run_for(std::chrono::seconds(3));
+  EXPECT_EQ(clock.monotonic() - monotonic, std::chrono::seconds(2));
+  EXPECT_EQ(clock.boot() - boot, std::chrono::seconds(5));
+}
+
 TEST(SimClock, NodesDoNotShareTheirOrigin) {
   World world;
   EXPECT_NE(SimClock(world, "a").monotonic(), SimClock(world, "b").monotonic());

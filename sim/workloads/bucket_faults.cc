@@ -71,7 +71,7 @@ void BucketFaultInjector::inject_pauses() {
     const auto hours = static_cast<std::int64_t>(member_random_.below(2 * max_clock_step_hours)) - max_clock_step_hours;
     cluster_.clock(chosen).jump_wall(std::chrono::hours(hours));
   }
-  if (member_random_.one_in(8)) cluster_.clock(chosen).set_drift(draw_drift(member_random_));
+  if (member_random_.one_in(8)) cluster_.clock(chosen).set_drift(draw_drift(member_random_, cluster_.max_drift()));
 }
 
 // Entries are deleted only after two more checkpoints, which the other members rarely achieve during random faults.
@@ -150,14 +150,10 @@ std::vector<std::string> BucketFaultInjector::await_members() {
 
 std::vector<std::string> BucketFaultInjector::recover() {
   end_service_faults();
-  io::Duration pauses_end = world_.now();
-  for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    pauses_end = std::max(pauses_end, cluster_.executor(i).cancel_scheduled_pause());
-  }
   cluster_.start_all();
   // Slow requests that are under way must end, and the nodes must leave their longest backoff.
   constexpr io::Duration settle = std::chrono::seconds(3);
-  world_.run_for(pauses_end - world_.now() + settle);
+  world_.run_for(cluster_.end_pauses() + settle);
   auto problems = await_members();
   return problems.empty() ? cluster_.compare_views() : problems;
 }

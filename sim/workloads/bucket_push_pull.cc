@@ -53,6 +53,7 @@ BucketPushPull::BucketPushPull(World& world, BucketCluster& cluster, BucketPushP
       cluster_(cluster),
       options_(options),
       faults_(world, cluster, options.faults, crashes_) {
+  cuts_off_readers_ = options.faults.network;
   if (!cluster.options().sub_path) return;
   repositories_.resize(1);
   repositories_.push_back(*oci::RepositoryName::parse(std::string(sim_route.substr(1)) + "/lib"));
@@ -155,6 +156,7 @@ void BucketPushPull::check_collected() {
 void BucketPushPull::check_all() {
   if (!expect_none(faults_.recover())) return;
   run(world_, executor_, check_images(clients_.back()));
+  run(world_, executor_, check_leases_resume(clients_.back()));
   // Checkpoints are expensive, and without faults nothing is learned from more of them.
   cluster_.options().checkpoint_entries = meta::log::Timings().checkpoint_entries;
   if (!expect_none(faults_.replace_all(1))) return;

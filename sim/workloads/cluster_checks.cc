@@ -10,6 +10,7 @@ void ClusterPushPull::check_all() {
   constexpr io::Duration settle = std::chrono::seconds(10);  // Lets delayed transactions and retries finish.
   world_.run_for(settle);
   run(world_, executor_, check_images(clients_.back()));
+  run(world_, executor_, check_leases_resume(clients_.back()));
   check_histories();
   for (const auto& difference : cluster_.compare_views()) violation(difference);
   check_health();

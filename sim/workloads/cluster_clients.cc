@@ -200,7 +200,10 @@ io::Task<void> ClusterClients::push_image(Client& client) {
     auto slept = co_await io::sleep_for(io::Duration(client.random.below(static_cast<std::uint64_t>(most.count()))));
     if (!slept) co_return;
   }
-  const auto answer = co_await put_tag(client, repository, draw_tag(client), image);
+  const std::string tag = draw_tag(client);
+  auto put = client.random.one_in(2) ? put_watched_tag(client, repository, tag, image)
+                                     : put_tag(client, repository, tag, image);
+  const auto answer = co_await std::move(put);
   if (!refused(answer) || world_.now() - began >= grace_) co_return;
   violation("P7 violated: client " + std::to_string(client.number) +
             ": a manifest was rejected although its blobs were acknowledged within the grace period: " +

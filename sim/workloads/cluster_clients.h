@@ -7,6 +7,7 @@
 //   as stale are exempt (P6).
 // - Every tagged image can be pulled completely through every member (P1, P2, P4, P7).
 // - Content confirmed by a HEAD or a push stays available for the grace period (P7).
+// - If read leases are configured, every member uses one again.
 // - Content cannot be read from a repository to which it was never pushed.
 //
 // A request without a response, or with an inconclusive error, counts as one that may have taken effect.
@@ -104,6 +105,15 @@ class ClusterClients {
                                                                 oci::RepositoryName repository, oci::Digest subject);
   io::Task<void> check_lists(Client& client, std::size_t member, oci::RepositoryName repository);
 
+  // cluster_leases.cc
+  // Like put_tag(), but reads the tag on other members during the write and right after it.
+  io::Task<Answer<registry::ManifestPushed>> put_watched_tag(Client& client, oci::RepositoryName repository,
+                                                             std::string tag, Image image);
+  io::Task<void> watch_tag(Client& client, std::size_t reader, oci::RepositoryName repository, std::string tag,
+                           Image image);
+  void cut_off_reader(Client& client, std::size_t reader);
+  io::Task<void> check_leases_resume(Client& client);
+
   // Reads the tag and records the result in the histories. Returns the digest if the response was current.
   io::Task<std::optional<oci::Digest>> read_tag(Client& client, std::size_t member, oci::RepositoryName repository,
                                                 std::string tag);
@@ -154,6 +164,7 @@ class ClusterClients {
   std::map<oci::RepositoryName, std::map<oci::Digest, std::set<oci::Digest>>> attached_;
   std::set<std::string> erased_;   // Manifests for which a DELETE was sent, as "repository@digest".
   std::set<std::string> offered_;  // All attempted pushes and mounts, as "repository@digest".
+  bool cuts_off_readers_ = false;  // Clients may partition a member, which the derived class must heal.
   std::vector<std::string> violations_;
   std::uint64_t acknowledged_ = 0;
   std::uint64_t crashes_ = 0;

@@ -40,7 +40,7 @@ void ClusterPushPull::inject_member_faults() {
                        static_cast<std::int64_t>(max_member_clock_step_hours);
     cluster_.clock(chosen).jump_wall(std::chrono::hours(hours));
   }
-  if (member_random_.one_in(8)) cluster_.clock(chosen).set_drift(draw_drift(member_random_));
+  if (member_random_.one_in(8)) cluster_.clock(chosen).set_drift(draw_drift(member_random_, cluster_.max_drift()));
   const std::size_t paused = process_random_.below(cluster_.size());
   inject_process_faults(cluster_.executor(paused), cluster_.clock(paused), process_random_, longest_pause());
   const std::size_t victim = member_random_.below(cluster_.size());
@@ -85,9 +85,7 @@ void ClusterPushPull::inject_network_faults() {
       if (one != other) cluster_.cut(one, other);
       break;
     case 2:
-      for (std::size_t i = 0; i < cluster_.size(); ++i) {
-        if (i != one) cluster_.cut(one, i);
-      }
+      cluster_.cut_from_peers(one);
       if (network_random_.one_in(2)) cluster_.cut_from_etcd(one);
       break;
     case 3: cluster_.cut_from_etcd(one); break;
@@ -130,13 +128,11 @@ void ClusterPushPull::heal_all() {
   etcd.no_space = false;
   cluster_.network().set({});
   cluster_.heal();
-  io::Duration pauses_end = world_.now();
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     heal_disk(i);
-    pauses_end = std::max(pauses_end, cluster_.executor(i).cancel_scheduled_pause());
     if (!cluster_.running(i) && !is_absent(i)) cluster_.start(i);
   }
-  world_.run_for(pauses_end - world_.now());
+  world_.run_for(cluster_.end_pauses());
   extend_absence();
   joined_ = true;
   cluster_.start_all();

@@ -19,7 +19,9 @@ ClusterPushPull::ClusterPushPull(World& world, SimCluster& cluster, io::Duration
       process_random_(world.random("processes")),
       message_random_(world.random("messages")),
       churn_(options_.churn && churn_random_.one_in(2) ? static_cast<Churn>(churn_random_.between(1, 5))
-                                                       : Churn::none) {}
+                                                       : Churn::none) {
+  cuts_off_readers_ = options_.partitions;
+}
 
 void ClusterPushPull::check_durable(Client& client, const oci::Digest& digest, io::Duration began, bool was_short) {
   if (churn_ == Churn::joining && cluster_.size() == 2) return;  // There is only one member until the other joins.

@@ -16,10 +16,9 @@ inline auth::Access client() {
   return {auth::Identity{.user = "client", .groups = {}}, auth::allow_everything()};
 }
 
-// Returns a random clock drift in parts per million.
-inline std::int64_t draw_drift(SimRandom& random) {
-  constexpr std::int64_t most = 200'000;
-  return static_cast<std::int64_t>(random.below(2 * most)) - most;
+// Returns a random clock drift in parts per million, of up to `most` in either direction.
+inline std::int64_t draw_drift(SimRandom& random, std::int64_t most = 200'000) {
+  return static_cast<std::int64_t>(random.below(2 * static_cast<std::uint64_t>(most))) - most;
 }
 
 // Randomly schedules a pause of up to `longest` between two events of a process, and randomly suspends its machine so

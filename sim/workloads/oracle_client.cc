@@ -356,7 +356,7 @@ io::Task<void> OracleClient::any_request() {
 
 io::Task<void> OracleClient::work() {
   for (std::size_t i = 0; i < operations_; ++i) {
-    before_operation(i);
+    co_await before_operation(i);
     co_await any_request();
     if (random_.one_in(2)) continue;  // No pause, so the next member may still be behind.
     auto slept = co_await io::sleep_for(std::chrono::milliseconds(random_.below(max_request_pause_ms)));

@@ -32,7 +32,7 @@ class OracleClient {
   OracleClient(World& world, SimMembers& members, std::size_t operations);
 
   // Called before each operation of work(), while no request is running.
-  virtual void before_operation(std::size_t /*number*/) {}
+  virtual io::Task<void> before_operation(std::size_t /*number*/) { co_return; }
   // Returns true if the member may decline to mount a blob that a repository contains, as any registry may.
   virtual bool may_decline_mount(std::size_t /*member*/, const oci::Digest&) { return false; }
 

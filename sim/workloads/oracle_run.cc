@@ -1,5 +1,6 @@
 #include "sim/workloads/oracle_run.h"
 
+#include "io/wait.h"
 #include "sim/workloads/fault_loop.h"
 
 namespace hansa::sim {
@@ -15,9 +16,13 @@ OracleRun::OracleRun(World& world, SimCluster& cluster, OracleOptions options)
       backup_at_(disasters_.below(options.operations)),
       restore_at_(backup_at_ + 1 + disasters_.below(disasters_.one_in(2) ? 3 : options.operations - backup_at_)) {}
 
-void OracleRun::before_operation(std::size_t number) {
+io::Task<void> OracleRun::before_operation(std::size_t number) {
   if (restored_ && number == backup_at_) back_up();
-  if (restored_ && number == restore_at_) restore_etcd();
+  if (!restored_ || number != restore_at_) co_return;
+  restore_etcd();
+  // A real restore takes longer than a lease lasts, and until then the lease's holder may answer from the lost history.
+  const io::Duration lease = cluster_.read_leases().longest;
+  if (lease > io::Duration::zero()) static_cast<void>((co_await io::sleep_for(lease + lease / 10)).has_value());
 }
 
 // A member may be unable to obtain the bytes (ADR 6).
@@ -40,6 +45,7 @@ void OracleRun::inject_faults() {
   }
   if (options_.partitions && faults_.one_in(5) && one != other) cluster_.cut(one, other);
   if (options_.partitions && faults_.one_in(8)) cluster_.cut_from_etcd(other);
+  if (options_.crashes) inject_pauses();
   if (!options_.etcd_faults) return;
   if (faults_.one_in(3)) cluster_.etcd().set_faults(draw_etcd_faults(faults_));
   if (faults_.one_in(12)) {
@@ -50,10 +56,18 @@ void OracleRun::inject_faults() {
   if (faults_.one_in(20)) cluster_.etcd().set_available(false);
 }
 
+void OracleRun::inject_pauses() {
+  constexpr io::Duration longest_pause = std::chrono::seconds(3);  // Longer than any read lease.
+  const std::size_t chosen = pauses_.below(cluster_.size());
+  inject_process_faults(cluster_.executor(chosen), cluster_.clock(chosen), pauses_, longest_pause);
+  if (pauses_.one_in(4)) cluster_.clock(chosen).set_drift(draw_drift(pauses_, cluster_.max_drift()));
+}
+
 void OracleRun::heal_all() {
   cluster_.etcd().set_faults({});
   cluster_.heal();
   cluster_.start_all();
+  world_.run_for(cluster_.end_pauses());
   if (cloned_) remove_clones();
 }
 

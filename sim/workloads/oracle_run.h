@@ -1,5 +1,5 @@
-// OracleRun runs an OracleClient on a cluster with its own disks while members crash, the network is partitioned and
-// etcd misbehaves.
+// OracleRun runs an OracleClient on a cluster with its own disks while members crash or pause, clocks drift, the
+// network is partitioned and etcd misbehaves.
 //
 // In half of the runs, etcd is restored from an old or a very recent backup. The reference is rolled back with it, and
 // all later responses must reflect the restored state. Independently, half of the runs start clones, which are second
@@ -31,9 +31,10 @@ class OracleRun final : public OracleClient {
   void run_all();
 
  private:
-  void before_operation(std::size_t number) override;
+  io::Task<void> before_operation(std::size_t number) override;
   bool may_decline_mount(std::size_t member, const oci::Digest& digest) override;
   void inject_faults();
+  void inject_pauses();
   void heal_all();
 
   // oracle_disasters.cc
@@ -49,6 +50,7 @@ class OracleRun final : public OracleClient {
   const OracleOptions options_;
   SimRandom faults_;
   SimRandom disasters_;
+  SimRandom pauses_ = world_.random("pauses");
   const bool restored_;
   const bool cloned_;
   std::size_t backup_at_ = 0;   // Requests before the backup.

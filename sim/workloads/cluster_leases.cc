@@ -1,0 +1,82 @@
+// The client operations that test read leases. A lease makes a difference only in the moments around a write, and only
+// if its holder lags, so random reads and random faults would rarely find a mistake (P3).
+#include <array>
+#include <chrono>
+
+#include "io/wait.h"
+#include "sim/workloads/cluster_clients.h"
+
+namespace hansa::sim {
+
+io::Task<Answer<registry::ManifestPushed>> ClusterClients::put_watched_tag(Client& client,
+                                                                           oci::RepositoryName repository,
+                                                                           std::string tag, Image image) {
+  const std::size_t reader = draw_member(client);
+  co_await read_tag(client, reader, repository, tag);  // Takes or renews the lease.
+  const bool leased = members_.read_leases().longest > io::Duration::zero();
+  if (leased && cuts_off_readers_ && client.random.one_in(2)) cut_off_reader(client, reader);
+  io::TaskContext& context = co_await io::current_context();
+  io::TaskScope scope(context.executor());
+  scope.spawn("watch a tag", watch_tag(client, reader, repository, tag, image));
+  auto answer = co_await put_tag(client, repository, tag, image);
+  if (succeeded(answer)) co_await read_tag(client, reader, repository, tag);
+  co_await scope.join();
+  co_return answer;
+}
+
+// Once any response has revealed the write, the reader must show it too. A repetition of the write reveals it although
+// it changes nothing, and so does the refusal of a conditional one.
+io::Task<void> ClusterClients::watch_tag(Client& client, std::size_t reader, oci::RepositoryName repository,
+                                         std::string tag, Image image) {
+  constexpr std::array<std::uint64_t, 2> longest_delays_us = {20'000, 80'000};  // Around the commit, and after it.
+  for (const std::uint64_t longest : longest_delays_us) {
+    if (!co_await io::sleep_for(std::chrono::microseconds(client.random.below(longest)))) co_return;
+    switch (client.random.below(8)) {
+      case 0: co_await list_tags(client, draw_member(client), repository); break;
+      case 1: co_await put_tag(client, repository, tag, image); break;
+      case 2: co_await put_tag(client, repository, tag, image, std::string()); break;
+      default: co_await read_tag(client, draw_member(client), repository, tag); break;
+    }
+    co_await read_tag(client, reader, repository, tag);
+  }
+}
+
+// Keeps the next write from the reader, and makes its lease last as long as the limit on drift allows.
+void ClusterClients::cut_off_reader(Client& client, std::size_t reader) {
+  members_.log(reader).info("cut off a reader");
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    members_.clock(i).set_drift(i == reader ? -members_.max_drift() : members_.max_drift());
+  }
+  members_.cut_from_metadata(reader);
+  if (!client.random.one_in(4)) members_.cut_from_peers(reader);
+  if (!client.random.one_in(8)) return;
+  // The machine is suspended until its lease has ended, which its monotonic clock does not show.
+  const io::Duration asleep = members_.read_leases().longest * 3 / 2;
+  members_.executor(reader).pause(asleep);
+  members_.clock(reader).stop_monotonic(asleep);
+}
+
+// Without this check, a cluster that never uses a lease would pass.
+io::Task<void> ClusterClients::check_leases_resume(Client& client) {
+  constexpr io::Duration poll_interval = std::chrono::milliseconds(50);
+  constexpr io::Duration timeout = std::chrono::minutes(2);
+  if (members_.read_leases().longest == io::Duration::zero() || members_.read_leases().differ) co_return;
+  const io::Duration end = world_.now() + timeout;
+  for (std::size_t member = 0; member < members_.size(); ++member) {
+    const std::uint64_t before = members_.leased_reads(member);
+    const Request<registry::NameList> list = [credentials = access(client)](registry::Registry& registry) {
+      return registry.list_tags(credentials, mounts(), {});
+    };
+    while (members_.running(member)) {
+      co_await members_.call<Result<registry::NameList>>(member, list);
+      if (members_.leased_reads(member) > before) break;
+      if (world_.now() > end) {
+        violation(client.label(member) + ": no read is answered under a lease after all faults were healed");
+        co_return;
+      }
+      if (!co_await io::sleep_for(poll_interval)) co_return;
+    }
+  }
+}
+
+}  // namespace hansa::sim
