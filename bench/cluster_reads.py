@@ -13,10 +13,9 @@ import time
 
 import cluster_cost
 import cluster_testing as ct
-import hansa_testing as ht
 import peers
-import report
 import summary
+from cluster_small_push import zot_cluster
 
 CLIENTS, ROUNDS, SECONDS = (1, 8, 64), 3, 2
 WRITES_PER_SECOND, LIGHT_READS_PER_SECOND = 10, 15
@@ -93,7 +92,6 @@ def compare_writes(leased, unleased):
     """Returns the median milliseconds of a manifest PUT with and without leases, while every node serves reads."""
     times = {leased: [], unleased: []}
     with repeated(leased.read, LIGHT_READS_PER_SECOND), repeated(unleased.read, LIGHT_READS_PER_SECOND):
-        ht.wait_for(lambda: all(ct.Node(url).holds_lease() for url in leased.urls), 60, 'every node holds a lease')
         for _, target in itertools.product(range(PUT_ROUNDS), times):
             times[target] += [target.write() for _ in range(PUTS_PER_ROUND)]
     return [1000 * statistics.median(seconds) for seconds in times.values()]
@@ -101,15 +99,13 @@ def compare_writes(leased, unleased):
 
 def measure_zot(directory):
     """Returns {clients: the rates of zot's three nodes}. One of them has the repository, and the others forward."""
-    ports = [ht.free_port() for _ in range(3)]
-    cluster = {'members': [f'127.0.0.1:{port}' for port in ports], 'hashKey': 'sixteen-letters!'}
+    servers = zot_cluster(directory / 'zot')
     with contextlib.ExitStack() as stack:
-        for port in ports:
-            place = directory / f'zot-{port}'
-            place.mkdir()
-            stack.callback(peers.start_zot(place, port=port, cluster=cluster).stop)
-        target = Target([f'http://127.0.0.1:{port}' for port in ports])
-        return {clients: [target.rate(clients, node) for node in range(len(ports))] for clients in CLIENTS}
+        for server in servers:
+            stack.callback(server.stop)
+            server.start()
+        target = Target([f'http://127.0.0.1:{server.port}' for server in servers])
+        return {clients: [target.rate(clients, node) for node in range(len(servers))] for clients in CLIENTS}
 
 
 def table(version, reads, write_rate, barriers, zot, puts):
@@ -137,14 +133,14 @@ medians of {PUT_ROUNDS * PUTS_PER_ROUND} PUTs each, while every node serves read
 '''
 
 
-def record_summary(reads, zot):
+def overview(reads, zot):
     def row(clients, peer, other):
         return summary.Row(case=f'Look up a tag in a cluster, {clients} clients', unit='requests/s',
-                           hansa=round(reads[False, clients][1]), peer=peer, other=round(other), more_is_better=True)
+                           hansa=round(reads[False, clients][1]), peer=peer, other=round(other))
     rows = [row(8, 'one Hansa node', reads[False, 8][0])]
     if zot:
         rows.append(row(8, 'zot, 3 nodes, one copy, no fsync (its fastest node)', max(zot[8])))
-    summary.record('cluster-reads', rows)
+    return rows
 
 
 def start_cluster(stack, directory, **settings):
@@ -161,15 +157,15 @@ def measure(directory):
         cluster = start_cluster(stack, directory / 'leased')
         version = cluster.etcd_status(cluster.nodes[0])['version']
         leased = Target(cluster.urls)
+        cluster.wait_leases()
         reads, write_rate = compare_reads(Target([server.url]), leased)
         unleased = Target(start_cluster(stack, directory / 'unleased', readLease=0).urls)
         barriers = {clients: unleased.rate(clients) for clients in CLIENTS}
+        cluster.wait_leases()
         puts = compare_writes(leased, unleased)
     zot = measure_zot(directory) if 'ZOT_BIN' in os.environ else None
-    if report.writes():
-        record_summary(reads, zot)
-    return table(version, reads, write_rate, barriers, zot, puts)
+    return table(version, reads, write_rate, barriers, zot, puts), overview(reads, zot)
 
 
 if __name__ == '__main__':
-    report.run(__doc__, HEADING, measure)
+    summary.run(__doc__, HEADING, 'cluster-reads', measure)

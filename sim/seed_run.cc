@@ -35,8 +35,12 @@ void collect_world_totals(Outcome& outcome, const World& world) {
 ReadLeases draw_read_leases(const SeedRun& run, const World& world) {
   constexpr std::array<int, 4> lengths_ms = {0, 400, 1000, 2000};
   auto draw = world.random("read leases");
-  if (run.without.contains("leases")) return {.longest = {}};
-  return {.longest = std::chrono::milliseconds(drawn_from(lengths_ms, draw)), .differ = draw.one_in(4)};
+  if (run.without.contains("leases")) return {.settings = {.span = {}}};
+  // The clients read far less than real ones. A short idle limit makes readers leave and register again.
+  return {.settings = {.span = std::chrono::milliseconds(drawn_from(lengths_ms, draw)),
+                       .reads_to_register = 1,
+                       .idle_limit = std::chrono::seconds(draw.one_in(4) ? 3 : 30)},
+          .differ = draw.one_in(4)};
 }
 
 // `make_workload(cluster)` constructs the workload.

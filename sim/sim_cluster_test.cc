@@ -287,6 +287,24 @@ TEST_F(SimClusterTest, LaggingMemberDoesNotServeLostWritesAfterEtcdRestore) {
   EXPECT_EQ(pull(1, "lost"), "not_found");
 }
 
+// The expiry of a liveness record does not write `head`, so it moves every view past a lost commit without revealing it.
+TEST_F(SimClusterTest, LeaseIsNotUsedPastALostCommit) {
+  cluster.set_read_leases({.settings = {.span = 10s, .reads_to_register = 1}});
+  start_all();
+  EXPECT_EQ(push(0, "content"), "pushed");
+  for (int i = 0; i < 10; ++i, world.run_for(1s)) EXPECT_EQ(pull(2, "content"), "pulled");
+  ASSERT_GT(cluster.leased_reads(2), 0U);
+  cluster.kill(1, Loss::nothing);
+  auto& etcd = cluster.etcd();
+  const auto alive = etcd.state().keys.at("hansa/alive/" + cluster.id(1).value()).lease;
+  etcd.lose(etcd.state().revision + 1);
+  clients.start_timer(100ms, [&etcd, alive] { etcd.expire(alive); });
+  const auto deleted = call<void>(
+      0, [this](registry::Registry& registry) { return registry.delete_blob(alice(), app, sha256("content")); });
+  ASSERT_TRUE(deleted && *deleted);
+  EXPECT_EQ(pull(2, "content"), "not_found");
+}
+
 // A watermark that kept a discarded revision would not advance until etcd reached that revision again.
 TEST_F(SimClusterTest, WatermarksAdvanceAfterEtcdRestore) {
   start_all();

@@ -11,7 +11,7 @@ namespace {
 constexpr io::Duration start_retry_delay = std::chrono::seconds(1);
 
 std::uint64_t leased_reads_of(node::Node& node) {
-  return node.status().LEASED;
+  return node.status().read_leases.value_or(read_lease::Statistics()).reads;
 }
 
 }  // namespace
@@ -169,15 +169,17 @@ io::Duration SimMembers::end_pauses() {
   return end - world_.now();
 }
 
-io::Duration SimMembers::draw_read_lease() {
-  return leases_.differ ? leases_.longest * static_cast<int>(lease_random_.below(3)) / 2 : leases_.longest;
+read_lease::Settings SimMembers::draw_read_lease() {
+  read_lease::Settings settings = leases_.settings;
+  if (leases_.differ) settings.span = settings.span * static_cast<int>(lease_random_.below(3)) / 2;
+  return settings;
 }
 
 // A writer waits a tenth longer than a lease lasts. That covers its own clock running fast while the reader's is slow.
 std::int64_t SimMembers::max_drift() const {
   constexpr std::int64_t with_leases = 45'000;
   constexpr std::int64_t without_leases = 200'000;
-  return leases_.longest > io::Duration::zero() ? with_leases : without_leases;
+  return leases_.settings.span > io::Duration::zero() ? with_leases : without_leases;
 }
 
 std::uint64_t SimMembers::leased_reads(std::size_t i) const {

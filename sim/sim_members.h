@@ -16,6 +16,7 @@
 
 #include "io/wait.h"
 #include "node/node.h"
+#include "read_lease/settings.h"
 #include "sim/ports/clock.h"
 #include "sim/ports/disk.h"
 #include "sim/ports/disk_tree.h"
@@ -27,10 +28,10 @@ namespace hansa::sim {
 
 inline constexpr std::string_view data_root = "/data";
 
-// The members' setting cluster.readLease.
+// How the members take read leases.
 struct ReadLeases {
-  io::Duration longest = node::ClusterOptions().read_lease;  // 0 means a barrier for every read.
-  bool differ = false;  // Each process gets all of `longest`, a half or nothing, as while the setting is being changed.
+  read_lease::Settings settings = {};
+  bool differ = false;  // Each process gets the whole span, a half or nothing, as while the setting is being changed.
 };
 
 class SimMembers {
@@ -177,7 +178,7 @@ class SimMembers {
   io::Task<void> start_node(Machine* machine, std::shared_ptr<Process> process);
   void end(Machine& machine);
   bool all_ready() const;
-  io::Duration draw_read_lease();
+  read_lease::Settings draw_read_lease();
 
   ReadLeases leases_;
   SimRandom lease_random_ = world_.random("read leases of members");

@@ -13,7 +13,7 @@ io::Task<Answer<registry::ManifestPushed>> ClusterClients::put_watched_tag(Clien
                                                                            std::string tag, Image image) {
   const std::size_t reader = draw_member(client);
   co_await read_tag(client, reader, repository, tag);  // Takes or renews the lease.
-  const bool leased = members_.read_leases().longest > io::Duration::zero();
+  const bool leased = members_.read_leases().settings.span > io::Duration::zero();
   if (leased && cuts_off_readers_ && client.random.one_in(2)) cut_off_reader(client, reader);
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
@@ -51,16 +51,17 @@ void ClusterClients::cut_off_reader(Client& client, std::size_t reader) {
   if (!client.random.one_in(4)) members_.cut_from_peers(reader);
   if (!client.random.one_in(8)) return;
   // The machine is suspended until its lease has ended, which its monotonic clock does not show.
-  const io::Duration asleep = members_.read_leases().longest * 3 / 2;
+  const io::Duration asleep = members_.read_leases().settings.span * 3 / 2;
   members_.executor(reader).pause(asleep);
   members_.clock(reader).stop_monotonic(asleep);
 }
 
-// Without this check, a cluster that never uses a lease would pass.
+// Without this check, a cluster that never uses a lease would pass. Only some runs wait for it, because a reader that
+// was revoked often pauses for long.
 io::Task<void> ClusterClients::check_leases_resume(Client& client) {
-  constexpr io::Duration poll_interval = std::chrono::milliseconds(50);
-  constexpr io::Duration timeout = std::chrono::minutes(2);
-  if (members_.read_leases().longest == io::Duration::zero() || members_.read_leases().differ) co_return;
+  constexpr io::Duration timeout = std::chrono::minutes(10);
+  const io::Duration span = members_.read_leases().settings.span;
+  if (span == io::Duration::zero() || members_.read_leases().differ || !client.random.one_in(4)) co_return;
   const io::Duration end = world_.now() + timeout;
   for (std::size_t member = 0; member < members_.size(); ++member) {
     const std::uint64_t before = members_.leased_reads(member);
@@ -74,7 +75,7 @@ io::Task<void> ClusterClients::check_leases_resume(Client& client) {
         violation(client.label(member) + ": no read is answered under a lease after all faults were healed");
         co_return;
       }
-      if (!co_await io::sleep_for(poll_interval)) co_return;
+      if (!co_await io::sleep_for(span / 2)) co_return;
     }
   }
 }

@@ -8,7 +8,7 @@ PULLS = 100
 
 
 class Cost(bt.TestCase):
-    def test_a_pull_with_a_key_or_a_session_needs_one_barrier_and_no_commit(self):
+    def test_a_pull_with_a_key_or_a_session_needs_at_most_one_barrier_and_no_commit(self):
         access = {'repositories': {'**': {'defaultPolicy': ['read', 'create']}}, 'metrics': {'anonymousPolicy': ['read']}}
         server = self.server(users={'ann': 'secret'}, config=self.store.config() | {
             'http': {'auth': {'apikey': True}, 'accessControl': access}, 'extensions': {'metrics': {'enable': True}}})
@@ -24,6 +24,8 @@ class Cost(bt.TestCase):
             after = node.metrics()
             barriers, commits = (after[name] - before[name]
                                  for name in ('hansa_metadata_barriers_total', 'hansa_metadata_commits_total'))
+            leased = after['hansa_read_lease_reads_total'] - before['hansa_read_lease_reads_total']
+            self.assertGreaterEqual(barriers + leased, PULLS)
             # The margins are for background work.
-            self.assertTrue(PULLS <= barriers < 2 * PULLS, barriers)
+            self.assertLess(barriers, 2 * PULLS)
             self.assertLess(commits, PULLS / 2)

@@ -166,6 +166,8 @@ class Logins:
         node = self.cluster.urls[0]
         self.addCleanup(self.recover)
         with self.outage():
+            self.cluster.wait(lambda: not any(client.metrics()['hansa_read_lease_held'] for client in self.cluster.clients()),
+                              60, 'the read leases have ended')
             self.assertEqual(self.statuses(session) + self.statuses(key), [200] * 6)
             for url in (f'{node}/zot/auth/login?provider=oidc', callback.replace(self.url, node)):
                 self.assertEqual(self.visitor.request('GET', url).status, 503, url)

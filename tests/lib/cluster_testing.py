@@ -23,6 +23,7 @@ import cluster as tool
 import hansa_testing as ht
 
 NO_ANSWER = (OSError, http.client.HTTPException)  # raised when a node is down or does not respond
+LEASE_WAIT = 2.2  # seconds; how long a write waits for a silent reader with the default cluster.readLease
 PREFIX = b'hansa/'
 HEAD_KEY = PREFIX + b'head'
 
@@ -112,6 +113,10 @@ class Node:
         """Returns the samples of /metrics as {'name{labels}': value}."""
         lines = self.expect(200, 'GET', '/metrics').body.decode().splitlines()
         return {line.rsplit(' ', 1)[0]: float(line.rsplit(' ', 1)[1]) for line in lines if line and line[0] != '#'}
+
+    def leased_reads(self):
+        """Returns how many reads the node's process has answered under a read lease."""
+        return int(self.metrics()['hansa_read_lease_reads_total'])
 
 
 def manifest_of(config, layers, **more):
@@ -224,6 +229,18 @@ class TestCluster:
 
     def wait_ready(self, seconds=60):
         self.wait(lambda: all(node.is_ready() for node in self.nodes), seconds, 'every node is ready')
+
+    def lease_holders(self):
+        """Sends a read to each node, and returns how many of them hold a read lease."""
+        holders = 0
+        for client in self.clients():
+            with contextlib.closing(client):
+                client.request('GET', '/v2/lease/probe/tags/list')
+                holders += int(client.metrics()['hansa_read_lease_held'])
+        return holders
+
+    def wait_leases(self, seconds=120):
+        self.wait(lambda: self.lease_holders() == len(self.nodes), seconds, 'every node holds a read lease')
 
     # --- etcd ---
 

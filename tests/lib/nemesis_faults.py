@@ -4,6 +4,7 @@ Each fault method injects the fault and returns (a function that heals it, the U
 Hansa tolerates a fault on one node only while the others are healthy (P5), so after a fault that destroys data the
 nemesis waits for full redundancy.
 """
+import contextlib
 import json
 import os
 import shutil
@@ -24,6 +25,7 @@ PIECE, SPACE_LEFT = 64 << 20, 16 << 10  # bytes; first and last allocation step 
 JUMPS = ('+20d', '-50m', '+1h', '-20m')
 LOSS = 15  # percent of packets
 SLOW = 2  # Mbit/s
+LEASE_SECONDS = 6  # a node that has lost its read lease several times pauses for longer, and is not awaited
 
 
 class NemesisNode(NetNode):
@@ -65,10 +67,13 @@ class NemesisCluster(ct.TestCluster):
 class Nemesis:
     def __init__(self, cluster, rng):
         self.cluster, self.rng, self.pushers, self.done = cluster, rng, [], {}
+        self.leased_reads = {}  # by process, because a restart resets the counter
+        self.holders = []  # for each fault, the number of nodes that held a read lease when it began
         self.kinds = {
             'kill -9 of a node': self.kill, 'kill -9 of a node and its etcd': self.kill_all,
             'kill -9 of the etcd leader': self.kill_leader, 'SIGSTOP of a node': self.pause,
             'SIGSTOP of the etcd leader': self.pause_leader, 'partition of a node': self.partition,
+            'partition of a node but not its etcd': self.partition_peers,
             'partition of one direction': self.partition_one_way, 'lost packets': self.drop_packets, 'a slow link': self.slow,
             'a full disk': self.fill_disk, 'a jump of the wall clock': self.jump_clock, 'a destroyed disk': self.destroy,
             'a disk rolled back to a snapshot': self.roll_back, 'a cloned disk': self.clone}
@@ -82,10 +87,28 @@ class Nemesis:
             faults.append(self.fault(names.pop(), self.rng.choice(self.cluster.nodes), f'{len(faults) + 1}/{count}'))
         return faults
 
+    def await_leases(self):
+        """Gives the nodes time to take read leases again, so that the next fault hits the holder of one."""
+        def all_hold_one():
+            try:
+                self.holders[-1] = self.cluster.lease_holders()
+            except ct.NO_ANSWER:
+                return False
+            return self.holders[-1] == len(self.cluster.nodes)
+        self.holders.append(0)
+        ct.tool.wait_until(all_hold_one, LEASE_SECONDS, 0.1)
+        self.count_leased_reads()
+
+    def count_leased_reads(self):
+        for node, client in zip(self.cluster.nodes, self.cluster.clients(60.0)):
+            with contextlib.closing(client):
+                self.leased_reads[node.pid] = client.leased_reads()
+
     def fault(self, name, node, progress):
         state = {'began': 0.0}
 
         def inject():
+            self.await_leases()
             state['began'] = time.monotonic()
             state['heal'], unresponsive = self.kinds[name](node)
             for pusher in self.pushers:
@@ -142,6 +165,12 @@ class Nemesis:
 
     def partition(self, node):
         rules = [rule for ip in self.others(node) for rule in (f'input ip saddr {ip} drop', f'output ip daddr {ip} drop')]
+        return self.filter(node, rules), [node.url]
+
+    def partition_peers(self, node):
+        """Drops only the traffic between Hansa's processes, so the node can renew its lease but not confirm a write."""
+        port = node.ports['peer']
+        rules = [f'{hook} tcp {end} {port} drop' for hook in ('input', 'output') for end in ('sport', 'dport')]
         return self.filter(node, rules), [node.url]
 
     def partition_one_way(self, node):

@@ -2,7 +2,8 @@
 
 Each node has its own etcd, network namespace and file system. The clients record what was acknowledged. The history of
 every tag must be linearizable according to both linearizability.py and Porcupine, and at the end every node must serve
-every acknowledged image. Requires root (namespaces, nft, tc, tmpfs).
+every acknowledged image. Most faults must begin while nodes hold read leases. Requires root (namespaces, nft, tc,
+tmpfs).
 
 HANSA_FAULTS: number of faults (default 3; 20 with HANSA_FULL; `./dev nemesis --faults N`).
 HANSA_FAULT_KINDS: comma-separated kinds of fault to use (default: all).
@@ -54,10 +55,12 @@ class Faults(ht.TestCase):
         self.assertEqual(done.returncode, 0)
 
 
-def summarize(report, pushers, verdict, schedule, seconds):
+def summarize(report, pushers, verdict, nemesis, seconds):
+    schedule = nemesis.done
     return {
         'seconds': round(seconds, 1), 'faults': dict(sorted(schedule.items())), 'fault_count': sum(schedule.values()),
         'writes': report.acknowledged, 'refused': report.refused, 'unknown': report.unknown, 'reads': report.reads,
+        'leased_reads': sum(nemesis.leased_reads.values()), 'lease_holders_at_faults': nemesis.holders,
         'stale_reads': report.stale, 'images': sum(len(p.done) for p in pushers),
         'pushes_refused': sum(p.refused for p in pushers), 'lost': report.lost, 'failures': report.failures,
         'illegal': sorted(report.illegal), 'resume_p99_seconds': round(report.resume_p99(), 2),
@@ -82,10 +85,13 @@ def run_in_client_namespace(directory):
         report = workload.run()
         for pusher in pushers:
             pusher.end()
+        nemesis.count_leased_reads()
         nemesis.wait_fully_replicated()
         pushes.check_all(unittest.TestCase(), cluster, pushers, 'at the end')
         verdict = porcupine.check(workload.journal.histories)
-        results = summarize(report, pushers, verdict, nemesis.done, time.monotonic() - began)
+        if sum(map(bool, nemesis.holders)) * 2 < FAULTS:
+            report.failures.append(f'most faults began without a read lease: {nemesis.holders}')
+        results = summarize(report, pushers, verdict, nemesis, time.monotonic() - began)
         good = not (report.illegal or report.lost or report.failures)
         agrees = verdict is None or not (verdict.illegal or verdict.undecided)
         print(report.text())

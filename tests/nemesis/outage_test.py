@@ -58,7 +58,8 @@ class Outage(ct.TestCase):
         for client in self.clients:
             self.check_push_refused(client, LATER_REFUSAL)
         for client in self.clients:
-            self.assertEqual(client.tag('outage/app', 'v1'), (self.digest, True))
+            # Until its read lease ends, a node's answers are still current.
+            self.running.wait(lambda c=client: c.tag('outage/app', 'v1') == (self.digest, True), 30, 'a stale answer')
             self.assertEqual(client.tag('outage/app', self.digest), (self.digest, True))
             for blob in self.blobs:
                 self.assertTrue(client.blob('outage/app', blob).headers.get('Warning'), 'a blob response lacks the Warning header')

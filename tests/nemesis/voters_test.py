@@ -117,6 +117,7 @@ class EtcdRollback(ct.TestCase):
             else:
                 shutil.rmtree(directory)
                 shutil.copytree(copies[number], directory)
+        time.sleep(ct.LEASE_WAIT)  # a real restore takes longer than a read lease lasts
         for pid in nodes:
             cluster.resume(pid)
         cluster.wait(lambda: cluster.etcd_leader() is not None, 60, 'etcd is back')
