@@ -189,6 +189,6 @@ int main(int argc, char** argv) {
       static_cast<unsigned long long>(failed), static_cast<long long>(minutes),
       static_cast<unsigned long long>(total.events), static_cast<unsigned long long>(total.acknowledged),
       options.run.workload == Workload::oracle ? "requests" : "pushes", static_cast<unsigned long long>(total.crashes),
- static_cast<unsigned long long>(total.leased_reads));
+      static_cast<unsigned long long>(total.leased_reads));
   return failed == 0 ? 0 : 1;
 }

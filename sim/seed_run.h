@@ -19,8 +19,8 @@
 namespace hansa::sim {
 
 // The kinds of fault that SeedRun::without can disable. Without "leases", every read passes a barrier.
-inline constexpr std::string_view fault_kinds[] = {"crashes", "disks",    "corruption", "churn",  "network",
-                                                   "etcd",    "versions", "restores",   "clones", "bucket", "leases"};
+inline constexpr std::string_view fault_kinds[] = {"crashes",  "disks",    "corruption", "churn",  "network", "etcd",
+                                                   "versions", "restores", "clones",     "bucket", "leases"};
 
 enum class Workload : std::uint8_t {
   node,       // Clients on one node (push_pull.h).

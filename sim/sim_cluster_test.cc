@@ -296,7 +296,11 @@ TEST_F(SimClusterTest, LeaseIsNotUsedPastALostCommit) {
   ASSERT_GT(cluster.leased_reads(2), 0U);
   cluster.kill(1, Loss::nothing);
   auto& etcd = cluster.etcd();
-  const auto alive = etcd.state().keys.at("hansa/alive/" + cluster.id(1).value()).lease;
+  meta::LeaseId alive = 0;
+  for (const auto& [id, lease] : etcd.save().leases) {
+    if (lease.keys.contains("hansa/alive/" + cluster.id(1).value())) alive = id;
+  }
+  ASSERT_NE(alive, 0U);
   etcd.lose(etcd.state().revision + 1);
   clients.start_timer(100ms, [&etcd, alive] { etcd.expire(alive); });
   const auto deleted = call<void>(

@@ -38,8 +38,8 @@ class SimClock final : public io::Clock {
   io::Duration monotonic_origin_{};
   io::Duration wall_offset_{};
   io::Duration suspended_{};
-  io::Duration stopped_at_{};  // The value of awake() during the last stop.
-  io::Duration stopped_{};     // The length of all stops, including what remains of the last.
+  io::Duration stopped_at_{};       // The value of awake() during the last stop.
+  io::Duration stopped_{};          // The length of all stops, including what remains of the last.
   io::Duration drift_until_now_{};  // Accumulated under earlier rates.
   io::Duration drift_since_{};      // The value of awake() at which the current rate began.
   std::int64_t drift_rate_ = 0;

@@ -87,12 +87,16 @@ class Logins:
         self.cluster.wait(nodes, 30, 'a node logs the request')
         return response, nodes()[-1]
 
-    def commits(self):
+    def metric(self, name):
+        """Returns the sum over all nodes."""
         total = 0
         for url in self.cluster.urls:
             with contextlib.closing(AdminNode(url, 60)) as client:
-                total += client.metrics()['hansa_metadata_commits_total']
+                total += client.metrics()[name]
         return total
+
+    def commits(self):
+        return self.metric('hansa_metadata_commits_total')
 
     def recover(self):
         def accepts_logins():
@@ -166,8 +170,7 @@ class Logins:
         node = self.cluster.urls[0]
         self.addCleanup(self.recover)
         with self.outage():
-            self.cluster.wait(lambda: not any(client.metrics()['hansa_read_lease_held'] for client in self.cluster.clients()),
-                              60, 'the read leases have ended')
+            self.cluster.wait(lambda: self.metric('hansa_read_lease_held') == 0, 60, 'the read leases have ended')
             self.assertEqual(self.statuses(session) + self.statuses(key), [200] * 6)
             for url in (f'{node}/zot/auth/login?provider=oidc', callback.replace(self.url, node)):
                 self.assertEqual(self.visitor.request('GET', url).status, 503, url)
