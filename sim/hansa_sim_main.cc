@@ -138,7 +138,8 @@ bool read_options(int argc, char** argv, Options& options) {
 constexpr const char* usage =
     "usage: hansa_sim [--cluster | --oracle | --memory | --bucket | --placement] [--seeds N] [--from S]\n"
     "                 [--trace] [--minimise] [--members N] [--clients N] [--operations N]\n"
-    "                 [--without crashes|disks|corruption|churn|network|etcd|versions|restores|clones|bucket]...\n"
+    "                 [--without crashes|disks|corruption|churn|network|etcd|versions|restores|clones|bucket|\n"
+    "                            leases]...\n"
     "       hansa_sim --list FILE [--trace] [--minimise]\n"
     "       hansa_sim --scale [--bucket] [--nodes N] [--seconds N] [--trace]\n";
 
