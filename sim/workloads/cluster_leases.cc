@@ -59,7 +59,7 @@ void ClusterClients::cut_off_reader(Client& client, std::size_t reader) {
 // Without this check, a cluster that never uses a lease would pass. Only some runs wait for it, because a reader that
 // was revoked often pauses for long.
 io::Task<void> ClusterClients::check_leases_resume(Client& client) {
-  constexpr io::Duration timeout = std::chrono::minutes(10);
+  constexpr io::Duration timeout = std::chrono::minutes(3);
   const io::Duration span = members_.read_leases().settings.span;
   if (span == io::Duration::zero() || members_.read_leases().differ || !client.random.one_in(4)) co_return;
   const io::Duration end = world_.now() + timeout;
