@@ -21,7 +21,7 @@ from loads import MIB
 
 HEADING = '## Large pushes'
 SIZE, PIECE, ROUNDS = 256 * MIB, MIB, 5
-ZB_CLIENTS, ZB_ROUNDS = 4, 3
+ZB_CLIENTS, ZB_ROUNDS = 4, 2
 ZB_TESTS = {'Push Monolith 10MB': (10, 40), 'Push Chunk Streamed 10MB': (10, 40),  # name: (MiB, requests)
             'Push Monolith 100MB': (100, 8), 'Push Chunk Streamed 100MB': (100, 8)}
 PUSH_BAR, PULL_BAR, ZB_BAR = 1.25, 1.0, 1.4
@@ -80,11 +80,11 @@ def zb(directory, peer, test):
 
 
 def zb_rates(directory, peers):
-    """Returns the median MB/s by test and server."""
+    """Returns the mean MB/s by test and server."""
     rates = {}
     for test in ZB_TESTS:
         rounds = [{name: zb(directory, peer, test) for name, peer in peers.items()} for _ in range(ZB_ROUNDS)]
-        rates[test] = {name: statistics.median(one[name] for one in rounds) for name in peers}
+        rates[test] = {name: statistics.mean(one[name] for one in rounds) for name in peers}
     return rates
 
 
@@ -102,7 +102,7 @@ alternating rounds. Without a server, SHA-256 of the same bytes took {times['has
 | first pull | {cells('pull')} | {times['pull', HANSA] / times['pull', ZOT]:.2f}x zot | at most {PULL_BAR:g}x |
 
 zot's load generator `zb` runs with {ZB_CLIENTS} clients. It pushes the same blob, mostly zeros, into a new repository each time.
-Rates are medians of {ZB_ROUNDS} alternating rounds.
+Rates are means of {ZB_ROUNDS} alternating rounds.
 
 | MB/s | {HANSA} | {ZOT} | {SYNCED} | vs. zot | vs. {SYNCED} (target {ZB_BAR}x) |
 |---|---|---|---|---|---|

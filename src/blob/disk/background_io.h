@@ -22,8 +22,8 @@ class BackgroundIo {
  public:
   BackgroundIo(io::Disk& disk, std::string staging) : disk_(disk), staging_(std::move(staging)) {}
 
-  // Asks the device to empty its write cache, so that the fsync at the end of an upload finds little in it. Does nothing
-  // while the previous request is running.
+  // Asks the device to empty its write cache, so that the fsync at the end of an upload finds little in it. Does
+  // nothing while the previous request is running.
   void flush_device(io::Executor& executor);
 
   // Closes a file that has no name any more, which frees its blocks. Waits for that only if too many files are queued.
