@@ -44,9 +44,9 @@ def measure(directory):
         for peer in peers:
             peer.stop()
     cpu, rate = ({name: statistics.median(one[name][key] for one in rounds) for name in memory} for key in ('cpu', 'wall'))
-    rows = [summary.Row(f'Look up a tag, {loads.CONNECTIONS} clients', 'requests/s', rate['hansa'], name, rate[name])
-            for name in ('zot', 'nginx') if name in rate]
+    rows = [summary.Row('CPU time to look up a tag', 'µs', cpu['hansa'], 'nginx', cpu['nginx'], more_is_better=False)]
     if 'zot' in memory:
+        rows.append(summary.Row(f'Look up a tag, {loads.CONNECTIONS} clients', 'requests/s', rate['hansa'], 'zot', rate['zot']))
         rows.append(summary.Row('Memory of an idle server', 'MiB', memory['hansa'], 'zot', memory['zot'], more_is_better=False))
     return table(memory, cpu, rate), rows
 
