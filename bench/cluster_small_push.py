@@ -22,6 +22,7 @@ import hansa_testing as ht
 import loads
 import peers
 import report
+import summary
 from cluster_cost import cpu_seconds
 
 NODES, CLIENTS, LAYERS, LAYER_BYTES = 3, 12, 10, 4096
@@ -185,6 +186,13 @@ The nodes, three etcd {results['etcd']} servers and the clients share one machin
     return text
 
 
+def overview(systems):
+    rates = {name: system['images_per_second'] for name, system in systems.items()}
+    compared = {'single': 'one Hansa node', 'zot': 'zot, 3 nodes, one copy, no fsync'}
+    return [summary.Row(f'Push small images to a cluster, {CLIENTS} clients', 'images/s', rates['cluster'], title, rates[name])
+            for name, title in compared.items() if name in rates]
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument('--baseline', type=pathlib.Path, metavar='BINARY', help='./dev also accepts a commit')
@@ -201,6 +209,7 @@ def main():
         options.json.write_text(json.dumps(results, indent=1) + '\n')
     if options.write:
         report.write(table(results), HEADING)
+        summary.record('small-pushes', overview(results['systems']))
 
 
 if __name__ == '__main__':
