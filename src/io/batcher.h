@@ -26,7 +26,9 @@
 
 namespace hansa::io {
 
-inline constexpr Duration max_batch_wait = std::chrono::milliseconds(50);
+// A caller waits for at most this multiple of the duration of the previous request, and at most max_batch_wait.
+inline constexpr int batch_wait_factor = 2;
+inline constexpr Duration max_batch_wait = std::chrono::milliseconds(25);
 // Callers are expected again for this many batches, unless there is a pause of the given length.
 inline constexpr std::size_t remembered_batches = 8;
 inline constexpr Duration pause_that_ends_batching = std::chrono::milliseconds(200);
@@ -40,9 +42,7 @@ class Batcher {
   // Returns one outcome per item, in order, or an error for all. It runs in the task of the batch's first caller.
   using Send = std::function<Task<Result<std::vector<Outcome>>>(std::vector<Item> batch)>;
 
-  // A caller waits for at most `patience` times the duration of the previous request, and at most max_batch_wait.
-  Batcher(Clock& clock, int patience, Fits fits, Send send)
-      : clock_(clock), patience_(patience), fits_(std::move(fits)), send_(std::move(send)) {}
+  Batcher(Clock& clock, Fits fits, Send send) : clock_(clock), fits_(std::move(fits)), send_(std::move(send)) {}
 
   // Returns the outcome of `item`. Fails with ErrorCode::cancelled if this caller or the first caller of its batch is
   // cancelled. The item may have been sent, or may still be.
@@ -82,7 +82,7 @@ class Batcher {
     if (clock_.monotonic() - ended_ > pause_that_ends_batching) recent_callers_ = {1};
     close_if_complete();
     if (open_ == own) {
-      const Duration limit = std::min(max_batch_wait, duration_ * patience_);
+      const Duration limit = std::min(max_batch_wait, batch_wait_factor * duration_);
       own->timer = own->executor->start_timer(limit, [caller] { caller.complete(std::nullopt); });
     }
     return first;
@@ -129,7 +129,6 @@ class Batcher {
   }
 
   Clock& clock_;
-  const int patience_;
   const Fits fits_;
   const Send send_;
   Mutex mutex_;

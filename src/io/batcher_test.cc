@@ -48,7 +48,7 @@ class BatcherTest : public ::testing::Test {
   Duration request_time = 10ms;
   Batches batches;
   std::map<int, Result<int>> outcomes;
-  Batcher<int, int> batcher{clock, 2, [](std::span<const int> batch, int) { return batch.size() < max_items; },
+  Batcher<int, int> batcher{clock, [](std::span<const int> batch, int) { return batch.size() < max_items; },
                             [this](std::vector<int> batch) { return send(std::move(batch)); }};
 };
 

@@ -19,8 +19,6 @@ constexpr io::Duration batch_timeout = std::chrono::seconds(1);
 constexpr io::Duration pause_after_failed_batch = std::chrono::seconds(10);
 // How long the batches of pushes go to the same peer before the ranking of the peers decides again.
 constexpr io::Duration batch_target_period = std::chrono::milliseconds(200);
-// The clients of one commit batch return at nearly the same time, so a short wait collects them.
-constexpr int transfer_patience = 2;
 
 struct OutgoingBlob : wire::SizedBlob {
   std::string content;
@@ -42,10 +40,8 @@ class SmallBlobClient::Peer {
   using Content = std::optional<std::string>;
 
   Peer(const ReplicationPorts& ports, io::NodeId id)
-      : puts(ports.clock, transfer_patience, fits_request<OutgoingBlob>,
-             [this](auto batch) { return guard(put(std::move(batch))); }),
-        gets(ports.clock, transfer_patience, fits_request<wire::SizedBlob>,
-             [this](auto batch) { return guard(get(std::move(batch))); }),
+      : puts(ports.clock, fits_request<OutgoingBlob>, [this](auto batch) { return guard(put(std::move(batch))); }),
+        gets(ports.clock, fits_request<wire::SizedBlob>, [this](auto batch) { return guard(get(std::move(batch))); }),
         ports_(ports),
         id_(std::move(id)) {}
 

@@ -9,8 +9,6 @@ namespace hansa::meta::etcd {
 namespace {
 
 constexpr std::size_t batch_id_bytes = 12;
-// Between two commits, a client begins an upload and waits for two replicas, which takes as long as a few transactions.
-constexpr int commit_patience = 4;
 
 bool expects_absent(const Commit& commit, std::string_view key) {
   return std::ranges::any_of(commit.compares, [key](const Compare& one) { return one.key == key && one.equals == 0; });
@@ -74,8 +72,7 @@ Commit combine_commits(std::vector<Commit> batch, std::string operation) {
 CommitBatcher::CommitBatcher(io::Clock& clock, io::Random& random, Send send)
     : random_(random),
       send_(std::move(send)),
-      batcher_(clock, commit_patience, fits_transaction,
-               [this](std::vector<Commit> batch) { return send_batch(std::move(batch)); }) {}
+      batcher_(clock, fits_transaction, [this](std::vector<Commit> batch) { return send_batch(std::move(batch)); }) {}
 
 io::Task<Result<CommitOutcome>> CommitBatcher::commit(Commit commit) {
   if (!may_share_revision(commit)) co_return co_await send_(std::move(commit));
