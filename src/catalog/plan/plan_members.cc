@@ -5,6 +5,7 @@
 #include "catalog/plan/format_plan.h"
 #include "catalog/plan/placement_plan.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/node_limit.h"
 
 namespace hansa::catalog {
 
@@ -80,6 +81,10 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
                                                "if it does not, stop the other process that uses this node id");
   }
   HANSA_TRY(const auto before, planning.view.node(id));
+  if (!before) {
+    HANSA_TRY(const auto nodes, planning.view.nodes());
+    HANSA_CHECK(check_room_for_node(nodes.size()));
+  }
   if (before && before->record.drained && before->record.disk == node.disk) {
     return make_error(ErrorCode::denied,
                       "node " + std::string(id) +

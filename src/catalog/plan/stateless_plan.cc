@@ -6,6 +6,7 @@
 #include "catalog/plan/addresses.h"
 #include "catalog/plan/format_plan.h"
 #include "catalog/plan/plan_parts.h"
+#include "catalog/query/node_limit.h"
 #include "catalog/records/member_records.h"
 
 namespace hansa::catalog {
@@ -60,6 +61,7 @@ Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRe
   Draft draft(planning.operation);
   HANSA_CHECK(require_format(planning, node, draft));
   HANSA_TRY(const auto members, planning.view.nodes());
+  HANSA_CHECK(check_room_for_node(members.size()));
   std::size_t replaced = 0;
   for (const Member& other : members) {
     if (other.id == id) continue;

@@ -1,4 +1,5 @@
 // Queries about cluster members and the digests that they must store.
+#include "catalog/query/node_limit.h"
 #include "catalog/query/snapshot.h"
 #include "catalog/records/member_records.h"
 #include "catalog/view/interning.h"
@@ -6,8 +7,6 @@
 namespace hansa::catalog {
 
 namespace {
-
-constexpr std::size_t max_members = 1000;  // Maximum number of node records read.
 
 // Implements referenced_since() for digest ?1. A manifest references its own digest, because its body is stored as a
 // blob. Foreign references do not count. Neither do the children of an index, which may be absent.
@@ -32,7 +31,7 @@ constexpr std::string_view since_estimate_query =
 
 Result<std::vector<Member>> Snapshot::nodes() {
   constexpr std::string_view prefix = "node/";
-  HANSA_TRY(const auto records, read_->range(prefix, {}, max_members));
+  HANSA_TRY(const auto records, read_->range(prefix, {}, max_node_records));
   std::vector<Member> members;
   for (const meta::KeyValue& entry : records) {
     HANSA_TRY(NodeRecord record, decoded_->node(entry.value));
