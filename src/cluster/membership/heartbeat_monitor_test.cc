@@ -118,7 +118,7 @@ TEST_F(Heartbeats, FailureReturnAndShutdownBecomeKnownEverywhereLongBeforeARotat
   nodes[8].monitor.begin_shutdown();
   nodes[9].executor.pause(6s);
   world.run_for(2500ms);
-  EXPECT_EQ(trusting(7), 0U);
+  EXPECT_EQ(trusting(7), 1U) << "only the paused node";
   const auto knows = [](const PingingNode& node) { return node.monitor.leaving(numbered_id(8)); };
   EXPECT_EQ(std::ranges::count_if(nodes, knows), 98) << "all but the isolated and the paused node";
   world.run_for(2s);
