@@ -81,7 +81,7 @@ void print_totals(const ScaleFigures& small, const ScaleFigures& large) {
   const auto row = [&](const char* label, const std::function<std::string(const ScaleFigures&)>& cell) {
     std::printf("| %s | %s | %s |\n", label, cell(small).c_str(), cell(large).c_str());
   };
-  row("From the first start until it is healthy", [](const auto& one) { return in_milliseconds(one.formed_in); });
+  row("From the last start until it is healthy", [](const auto& one) { return in_milliseconds(one.formed_in); });
   row("One status: bytes", [](const auto& one) { return std::to_string(one.status_bytes); });
   row("One status: CPU time, measured", [](const auto& one) { return in_milliseconds(one.status_cpu); });
   row("One status: requests to others", [](const auto& one) { return std::to_string(one.status_requests); });
@@ -111,6 +111,7 @@ std::vector<std::string> exceeded_limits(const ScaleFigures& small, const ScaleF
   }
   if (large.status_requests > 0) out.emplace_back("a status asks other nodes or the metadata service");
   if (large.status_bytes > max_status_bytes_per_member * large.nodes) out.emplace_back("the status is too large");
+  if (large.write_calls < large.nodes - 1) out.emplace_back("not every node held a read lease during the write");
   // A commit log sends the entry to every node in addition.
   if (large.write_calls > 3 * large.nodes) out.emplace_back("a write makes more than three peer calls per node");
   if (large.balance && (large.balance->least_share < 1 - max_share_deviation ||

@@ -130,13 +130,17 @@ bool ScaleRun::poll_until(const std::function<bool()>& done) {
 bool ScaleRun::form() {
   cluster_->start(0);
   cluster_->wait_until_ready(scale_wait_limit);
+  // Stateless nodes that start together also renew their leases together, in fewer entries than they usually need.
+  const io::Duration gap =
+      options_.bucket ? options_.window / static_cast<std::int64_t>(options_.nodes) : scale_start_gap;
   for (std::size_t i = 1; i < options_.nodes; ++i) {
+    world_.run_for(gap);
     cluster_->start(i);
-    world_.run_for(scale_start_gap);
   }
+  const io::Duration last_start = world_.now();
   const bool joined = cluster_->wait_until_joined(scale_wait_limit);
   if (joined && poll_until([this] { return status().value("health", "") == "healthy"; })) {
-    figures_.formed_in = world_.now();
+    figures_.formed_in = world_.now() - last_start;
     return true;
   }
   figures_.violations.push_back(joined ? "the cluster is not healthy: " + status()["degraded"].dump()

@@ -22,7 +22,8 @@ inline constexpr int scale_pulls_per_second = 20;
 struct ScaleOptions {
   std::size_t nodes = 100;  // A multiple of scale_zones, so that all members have the same share.
   bool bucket = false;      // Stateless nodes with a commit log, instead of disks and etcd.
-  io::Duration window = std::chrono::seconds(30);  // The length of each measurement.
+  // The length of each measurement. The default is the period in which a commit log's nodes renew their leases.
+  io::Duration window = std::chrono::seconds(45);
   bool verbose = false;
 };
 
