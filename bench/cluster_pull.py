@@ -5,6 +5,8 @@ Each node has a network namespace and a link that tbf limits in both directions.
 kernel counts the bytes at the switch. The clients are curl processes that fetch three layers at a time and follow
 redirects. With --ranges, the image is one layer of the same total size, fetched in ranges of 16 MiB. Each namespace's
 hosts file defines the names n1.hansa.test and so on. Needs root (ip, tc).
+
+With --replicas R, each blob is stored on R of five nodes, and the other nodes must make extra copies while they serve.
 """
 import argparse
 import json
@@ -26,6 +28,7 @@ from net_cluster import CLIENT, NetCluster, NetNode, Network, run
 LAYERS, CLIENTS, PARALLEL = 8, 20, 3
 TBF_PAYLOAD = 0.957  # The fraction of the link rate that remains after Ethernet, IP and TCP headers.
 HEADING = '## Pulling one image from N nodes'
+REPLICAS_HEADING = '## Pulling one image that only some nodes store'
 PART = 16 * 1024 * 1024  # bytes
 LEAST = 0.90  # The target, as a fraction of the combined rate of N links.
 
@@ -61,6 +64,18 @@ def wait_for_replication(cluster, digests):
     time.sleep(30)  # Let the load from these requests decay, so that the nodes start evenly.
 
 
+def wait_for_shares(cluster, digests, replicas):
+    """Waits until each layer is on exactly `replicas` disks, without requesting it, so that it starts cold."""
+    def settled():
+        status = json.loads(ct.tool.get(cluster.nodes[0].url + '/v2/_hansa/cluster')[1])
+        return (not any(m['repair']['pending'] or m['repair']['surplus'] for m in status['members']) and
+                all(sum(ct.has_blob(node, digest) for node in cluster.nodes) == replicas for digest in digests))
+    # The two replicas of a push may lie outside the placement, and the members report that only after a moment.
+    time.sleep(3)
+    if not ct.tool.wait_until(settled, 120, 0.5):
+        raise ct.tool.ClusterError(f'the layers are not stored on {replicas} nodes each')
+
+
 def pull(url, pieces):
     """Runs all clients and returns the seconds taken. Each starts at a different (digest, range or None) of `pieces`.
     """
@@ -82,6 +97,14 @@ def pull(url, pieces):
     return time.monotonic() - start
 
 
+def measure(network, url, pieces, payload):
+    before, ticks = network.sent(), busy()
+    seconds = pull(url, pieces)
+    after, later = network.sent(), busy()
+    return {'nodes': network.nodes, 'seconds': seconds, 'sent': [b - a for a, b in zip(before, after)], 'payload': payload,
+            'busy': (later[0] - ticks[0]) / (later[1] - ticks[1])}
+
+
 def inside(options):
     """Measures one cluster size from the clients' namespace and prints the results as JSON."""
     directory = pathlib.Path(tempfile.mkdtemp(prefix='hansa-bench-'))
@@ -89,19 +112,19 @@ def inside(options):
     network = Network(options.inside, options.rate)
     size = options.layer_mib * 1024 * 1024
     try:
-        cluster.prepare(options.inside, {'log': {'level': 'warn'}}, NetNode)
+        shares = {'cluster': {'replicas': options.replicas}} if options.replicas else {}
+        cluster.prepare(options.inside, {'log': {'level': 'warn'}, **shares}, NetNode)
         cluster.up()
-        layers = 1 if options.ranges else LAYERS
-        size = size * LAYERS // layers
+        layers = 1 if options.ranges else options.layers
+        size = size * options.layers // layers
         digests = push(cluster.nodes[0].url, layers, size)
-        wait_for_replication(cluster, digests)
+        if options.replicas:
+            wait_for_shares(cluster, digests, options.replicas)
+        else:
+            wait_for_replication(cluster, digests)
         parts = [f'{at}-{min(at + PART, size) - 1}' for at in range(0, size, PART)] if options.ranges else [None]
-        before, ticks = network.sent(), busy()
-        seconds = pull(cluster.nodes[0].url, [(digest, part) for digest in digests for part in parts])
-        after, later = network.sent(), busy()
-        sent = [b - a for a, b in zip(before, after)]
-        print(json.dumps({'nodes': options.inside, 'seconds': seconds, 'sent': sent, 'payload': CLIENTS * layers * size,
-                          'busy': (later[0] - ticks[0]) / (later[1] - ticks[1])}))
+        pieces = [(digest, part) for digest in digests for part in parts] * options.rounds
+        print(json.dumps(measure(network, cluster.nodes[0].url, pieces, CLIENTS * options.rounds * layers * size)))
     finally:
         cluster.down()
         shutil.rmtree(directory, ignore_errors=True)
@@ -137,9 +160,28 @@ def row(figures, rate):
             f'{(sent[0] / sum(sent) * payload - own) / payload * 100:+.1f} % | {figures["busy"] * 100:.0f} % |')
 
 
+def with_replicas(options):
+    """Measures one layer, which is the worst case: without extra copies it could use only R links."""
+    options.nodes = options.nodes or '5'
+    layers, rounds = options.layers or 1, options.rounds or max(1, 8 // (options.layers or 1))
+    lines = [REPLICAS_HEADING, '',
+             f'`./dev bench cluster-pull --replicas {options.replicas}` runs the same {CLIENTS} clients and links of {options.rate} Mbit/s. '
+             f'Each layer is stored on {options.replicas} nodes,',
+             f'and nobody has pulled it before. Each client pulls the image {rounds} times. The time includes making the extra copies.', '',
+             '| image | nodes | payload Mbit/s | fraction of payload capacity | fraction of link rate | bytes per node, max/min | excess of the first node | CPU busy |',
+             '|---|---|---|---|---|---|---|---|']
+    more = ('--replicas', options.replicas, '--layer-mib', options.layer_mib, '--layers', layers, '--rounds', rounds)
+    for figures in sizes(__file__, options, more=(*more, *(['--ranges'] if options.ranges else []))):
+        lines.append(f'| {layers} x {options.layer_mib} MiB{" in ranges" * options.ranges} ' + row(figures, options.rate))
+    show(lines, REPLICAS_HEADING, options.write)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument('--nodes', default='1,2,3,5', help='cluster sizes')
+    parser.add_argument('--nodes', help='cluster sizes; default: 1,2,3,5, or 5 with --replicas')
+    parser.add_argument('--replicas', type=int, help='store each blob on this many nodes')
+    parser.add_argument('--layers', type=int, help='with --replicas: layers of the image; default: 1')
+    parser.add_argument('--rounds', type=int, help='with --replicas: pulls by each client; default: 8 layers in all')
     parser.add_argument('--rate', type=int, default=200, help='Mbit/s of each node\'s link')
     parser.add_argument('--layer-mib', type=int, default=16)
     parser.add_argument('--ranges', action='store_true', help='use one layer, fetched in ranges')
@@ -149,6 +191,9 @@ def main():
     options = parser.parse_args()
     if options.inside:
         return inside(options)
+    if options.replicas:
+        return with_replicas(options)
+    options.nodes = options.nodes or '1,2,3,5'
     series = {}
     lines = [HEADING, '',
              f'`./dev bench cluster-pull` runs {CLIENTS} curl clients with {PARALLEL} concurrent requests each on a 2-core machine. '
@@ -160,7 +205,8 @@ def main():
              '|---|---|---|---|---|---|---|---|']
     for ranges in (False, True) if options.both else (options.ranges,):
         kind = 'one layer in ranges' if ranges else f'{LAYERS} layers'
-        for figures in sizes(__file__, options, more=('--layer-mib', options.layer_mib, *(['--ranges'] if ranges else []))):
+        for figures in sizes(__file__, options, more=('--layer-mib', options.layer_mib, '--layers', LAYERS, '--rounds', 1,
+                                                      *(['--ranges'] if ranges else []))):
             lines.append(f'| {kind} ' + row(figures, options.rate))
             series.setdefault(kind, {})[figures['nodes']] = figures['payload'] / figures['seconds'] * 8 / 1e6
             print(lines[-1], file=sys.stderr)

@@ -104,6 +104,13 @@ groups:
         annotations:
           summary: 'A member of {{ $labels.job }} does not respond to the others.'
           runbook_url: docs/how-to/runbook.md#hansamemberdown
+      - alert: HansaBlobsUnavailable
+        expr: max by (namespace, job) (hansa_unavailable_blobs) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'All members of {{ $labels.job }} that store some blobs are down.'
+          runbook_url: docs/how-to/runbook.md#hansablobsunavailable
       - alert: HansaVoterDown
         expr: max by (namespace, job) (hansa_voters - hansa_voters_responding) > 0
         for: 10m

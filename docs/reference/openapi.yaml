@@ -104,7 +104,8 @@ paths:
           example: may-stop
           schema:
             type: string
-            enum: [drain, undrain, forget, may-stop, clear-alarm, checkpoint, raise-format, adopt, remove-originals]
+            enum: [drain, undrain, forget, may-stop, clear-alarm, checkpoint, raise-format, adopt, remove-originals, replicas]
+        - {name: count, in: query, description: 'A number from 2 to 16, or all. replicas needs it.', schema: {type: string}}
         - {name: member, in: query, description: 'A name or id. drain, undrain and forget need it.', schema: {type: string}}
       responses:
         '200':
@@ -515,11 +516,13 @@ components:
         revision: {type: integer, description: The newest known metadata revision.}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         under_replicated_blobs: {type: integer}
+        unavailable_blobs: {type: integer}
         layout:
           type: object
           properties:
             number: {type: integer}
             members: {type: array, items: {type: string}, description: The members that store blobs.}
+            replicas: {description: 'How many members store each blob: a number, or "all".'}
             write_copies: {type: integer, description: The replicas that a push needs.}
             revision: {type: integer}
         balancing: {description: The clients that are not redirected to some members.}
@@ -553,6 +556,14 @@ components:
         state: {type: string}
         alive: {type: boolean}
         in_layout: {type: boolean}
+        zone: {type: string}
+        weight: {type: integer}
+        share:
+          type: object
+          nullable: true
+          description: What is assigned to the member, if each blob has a number of replicas.
+          properties: {blobs: {type: integer}, bytes: {type: integer}}
+        disk_full: {type: boolean, description: The member takes no new replicas.}
         version: {type: string}
         format: {type: integer, description: The newest format that the member supports.}
         disk_total: {type: integer, description: In bytes.}
@@ -581,6 +592,8 @@ components:
             pending: {type: integer}
             pending_bytes: {type: integer}
             fetched_bytes: {type: integer}
+            surplus: {type: integer}
+            surplus_bytes: {type: integer}
             seconds_left: {type: number, nullable: true}
     Upstream:
       type: object

@@ -260,6 +260,25 @@ class FakeStatusPage(PageCase):
         self.assertIn('n81 unavailable', self.text('#replication'))
         self.assertIn('80 of 100 members have their blobs', self.text('#replication'))
 
+    def test_page_shows_replicas_zones_shares_and_rebalancing(self):
+        status = self.members(4)
+        self.respond_with(status)
+        self.open()
+        self.assertIsNone(self.text('#shares'))
+        status['layout']['replicas'] = 2
+        for member, zone in zip(status['members'], 'baba'):
+            member.update(zone=zone, share={'blobs': 500, 'bytes': 4 * 10**9})
+        status['members'][0]['repair']['surplus_bytes'] = 10**9
+        status['members'][1]['disk_full'] = True
+        status['members'][3]['watermark']['full'] = False
+        status['members'][3]['repair'].update(pending=250, pending_bytes=2 * 10**9, seconds_left=200)
+        self.respond_with(status)
+        self.browser.wait('return document.getElementById("shares") !== null', what='the shares appear')
+        self.assertIn('2 replicas of each blob in 2 zones', self.text('#tile-content'))
+        self.assertEqual(self.text('#rebalancing'), 'Rebalancing: 2.0 GB to fetch, 1.0 GB to drop, about 3 min left.')
+        self.assertEqual(' '.join(self.text('#shares tbody tr:nth-child(2)').split()), 'n4 a 100 4.0 GB in 500 blobs 2.0 GB –')
+        self.assertEqual([self.browser.run(MEMBERS)[name][1] for name in ('n2', 'n4')], ['disk full', 'rebalancing'])
+
     def test_markup_and_scripts_in_the_status_are_shown_as_text(self):
         status = self.members(2)
         evil = '<img src=x onerror="document.title=1"><script>window.owned = 1</script>'

@@ -80,6 +80,11 @@ class Scans:
 class DisksTest(Scans, ht.TestCase):
     kind = 'disks'
 
+
+@pytest.mark.nightly
+class SharesTest(Scans, ht.TestCase):
+    kind = 'shares'
+
     def test_the_scan_of_a_killed_node_is_taken_over(self):
         self.check_takeover()
 

@@ -113,6 +113,10 @@ class OnDisks(Checks, ct.TestCase):
     def test_notation(self):
         self.check_notation(self.cluster(extra=tt.config(self.directory)))
 
+    @pytest.mark.nightly
+    def test_cosign_with_two_replicas(self):
+        self.check_cosign(self.cluster(extra=tt.config(self.directory) | {'cluster': {'replicas': 2}}))
+
 
 class OnABucket(Checks, bt.TestCase):
     def test_notation(self):

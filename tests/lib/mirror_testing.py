@@ -21,7 +21,8 @@ METRICS = {'extensions': {'metrics': {'enable': True}}}
 
 
 class Deployment:
-    """Running nodes. `kind` is 'single', 'disks' or 'bucket', and `stack` is the contextlib.ExitStack that stops them."""
+    """Running nodes. `kind` is 'single', 'disks', 'shares' (disks with two replicas of each blob) or 'bucket', and
+    `stack` is the contextlib.ExitStack that stops them."""
 
     def __init__(self, stack, directory, kind, config=None, nodes=3):
         config = json.loads(json.dumps(config or {}))
@@ -36,6 +37,8 @@ class Deployment:
             self.cluster = bt.Cluster(directory, nodes, config)
         else:
             ct.TestCase.setUpClass()
+            if kind == 'shares':
+                ht.merge(config, {'cluster': {'replicas': 2}})
             self.cluster = ct.DisposableCluster(directory, nodes, config)
         stack.callback(self.cluster.stop)
         self.cluster.begin()

@@ -456,6 +456,11 @@ class DiskCluster(OnDemand, BadInput, Background, Reload, Cluster, mt.SharedMirr
     kind, config = 'disks', OPEN
 
 
+@pytest.mark.nightly
+class ClusterWithShares(OnDemand, Background, mt.SharedMirror):
+    kind, config = 'shares', OPEN
+
+
 @pytest.mark.slow
 class Bucket(OnDemand, BadInput, Background, Reload, Cluster, mt.SharedMirror):
     kind, config = 'bucket', OPEN

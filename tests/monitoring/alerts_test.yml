@@ -269,6 +269,24 @@ tests:
       - {series: 'hansa_voters_responding{job="hansa",instance="a"}', values: 3+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaVoterDown}
+  - name: HansaBlobsUnavailable fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_unavailable_blobs{job="hansa",instance="a"}', values: 7+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaBlobsUnavailable
+        exp_alerts:
+          - exp_labels: {severity: critical, job: hansa}
+            exp_annotations:
+              summary: 'All members of hansa that store some blobs are down.'
+              runbook_url: docs/how-to/runbook.md#hansablobsunavailable
+  - name: HansaBlobsUnavailable is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_unavailable_blobs{job="hansa",instance="a"}', values: 0+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaBlobsUnavailable}
   - name: HansaReplicationStalled fires
     interval: 1m
     input_series:
