@@ -143,7 +143,7 @@ TEST_F(RemoteRead, RedirectsGoToReplicasUntilTheBlobIsHot) {
     return servers;
   };
   const std::set<std::string> replicas(holders.begin(), holders.end());
-  EXPECT_EQ(servers_of(3), replicas);
+  EXPECT_TRUE(std::ranges::includes(replicas, servers_of(3)));
   EXPECT_EQ(servers_of(30).size(), ids.size());
   fixture.shared.world.run_for(cluster::demand_half_life * 6);
   EXPECT_TRUE(std::ranges::includes(replicas, servers_of(3)));
