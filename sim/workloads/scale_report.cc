@@ -111,7 +111,6 @@ std::vector<std::string> exceeded_limits(const ScaleFigures& small, const ScaleF
   }
   if (large.status_requests > 0) out.emplace_back("a status asks other nodes or the metadata service");
   if (large.status_bytes > max_status_bytes_per_member * large.nodes) out.emplace_back("the status is too large");
-  if (large.write_calls < large.nodes - 1) out.emplace_back("not every node held a read lease during the write");
   // A commit log sends the entry to every node in addition.
   if (large.write_calls > 3 * large.nodes) out.emplace_back("a write makes more than three peer calls per node");
   if (large.balance && (large.balance->least_share < 1 - max_share_deviation ||

@@ -24,7 +24,7 @@ namespace hansa::sim {
 namespace {
 
 constexpr io::Duration scale_start_gap = std::chrono::milliseconds(20);  // Between the starts of two nodes.
-constexpr io::Duration scale_wait_limit = std::chrono::minutes(5);
+constexpr io::Duration scale_wait_limit = std::chrono::minutes(1);
 constexpr io::Duration scale_warm_up = std::chrono::seconds(5);
 constexpr std::size_t scale_repositories = 10;
 constexpr std::size_t projected_blobs_per_node = 500;
@@ -70,6 +70,7 @@ class ScaleRun {
   bool expect(const Answer<T>& answer, std::string_view what);
   nlohmann::json status();
   void measure_status();
+  bool pull_everywhere(const Pushed& what);
   void measure_write();
   void measure_balance();
   std::vector<std::string> holders_of(const oci::Digest& digest);
@@ -258,14 +259,23 @@ void ScaleRun::measure_status() {
   }
 }
 
+// Pulls once from every node, and returns true if all of them answered under a read lease.
+bool ScaleRun::pull_everywhere(const Pushed& what) {
+  std::vector<std::uint64_t> before;
+  io::TaskScope requests(clients_);
+  for (std::size_t i = 0; i < options_.nodes; ++i) {
+    before.push_back(cluster_->leased_reads(i));
+    requests.spawn("pull", pull(i, what));
+  }
+  world_.run_until([&requests] { return requests.running() == 0; });
+  return std::ranges::all_of(std::views::iota(std::size_t{0}, options_.nodes),
+                             [&](std::size_t i) { return cluster_->leased_reads(i) > before[i]; });
+}
+
 void ScaleRun::measure_write() {
-  constexpr int rounds_until_leased = 3;
   const Pushed known = pushed_.front();
-  for (int round = 0; round < rounds_until_leased; ++round) {
-    io::TaskScope requests(clients_);
-    for (std::size_t i = 0; i < options_.nodes; ++i) requests.spawn("pull", pull(i, known));
-    world_.run_until([&requests] { return requests.running() == 0; });
-    world_.run_for(std::chrono::milliseconds(500));
+  if (!poll_until([&] { return pull_everywhere(known); })) {
+    figures_.violations.emplace_back("not every node takes a read lease");
   }
   for (TrafficMeter& meter : meters_) meter.reset();
   const io::Duration began = world_.now();
