@@ -64,7 +64,7 @@ class PlacedReplicas : public ::testing::Test {
     for (const auto& id : catalog::Placement(layout()).members_of(digest)) members.insert(cluster.index_of(id).value());
     return members;
   }
-  Indexes holders(const oci::Digest& digest) {  // Among the members that are running.
+  Indexes stored_on(const oci::Digest& digest) {  // Among the members that are running.
     Indexes members;
     for (std::size_t i = 0; i < machines; ++i) {
       if (cluster.running(i) && cluster.has_file(i, digest)) members.insert(i);
@@ -78,12 +78,11 @@ class PlacedReplicas : public ::testing::Test {
     return done();
   }
   bool balances() {
-    const auto is_placed = [this](const oci::Digest& digest) { return holders(digest) == assigned(digest); };
+    const auto is_placed = [this](const oci::Digest& digest) { return stored_on(digest) == assigned(digest); };
     return eventually([&] { return std::ranges::all_of(pushed, is_placed); });
   }
-  // Returns a content that the current layout assigns to exactly these members.
-  std::string content_for(const Indexes& members) {
-    std::string content = "content";
+  // Extends `content` until the current layout assigns it to exactly these members.
+  std::string content_for(const Indexes& members, std::string content = "content") {
     while (assigned(sha256(content)) != members) content += "+";
     return content;
   }
@@ -122,7 +121,7 @@ TEST_F(PlacedReplicas, ReplicasFollowTheirNumberUpAndDown) {
     set_replicas(replicas);
     ASSERT_TRUE(eventually([&] { return layout().replicas == replicas; }));
     ASSERT_TRUE(balances()) << replicas;
-    EXPECT_EQ(holders(pushed.front()).size(), replicas == catalog::all_replicas ? 4 : replicas);
+    EXPECT_EQ(stored_on(pushed.front()).size(), replicas == catalog::all_replicas ? 4 : replicas);
   }
 }
 
@@ -130,20 +129,20 @@ TEST_F(PlacedReplicas, PushNeedsASecondZone) {
   zones = {"a", "a", "a", "b", ""};
   start(4);
   ASSERT_TRUE(push(0, "first"));
-  EXPECT_TRUE(holders(sha256("first")).contains(3));
+  EXPECT_TRUE(stored_on(sha256("first")).contains(3));
   cluster.kill(3, Loss::nothing);
   EXPECT_FALSE(push(0, "second"));
 }
 
 TEST_F(PlacedReplicas, ReplicaStaysWhileAMemberOfThePlacementLacksTheBlob) {
   start(4);
-  const std::string content = content_for({1, 2});
-  for (const std::size_t other : {0U, 1U, 3U}) cluster.lose(2, other);  // It answers, but cannot fetch.
-  ASSERT_TRUE(push(0, content));
+  fill_disk(2);
+  // With several blobs, the member that lacks them is asked first for some and last for others.
+  for (const char* prefix : {"a", "b", "c", "d", "e", "f"}) ASSERT_TRUE(push(0, content_for({1, 2}, prefix)));
   world.run_for(std::chrono::seconds(20));
-  EXPECT_TRUE(holders(sha256(content)).contains(0));
-  EXPECT_EQ(cluster.node(0)->status().repair.surplus_bytes, content.size());
-  cluster.heal();
+  for (const oci::Digest& digest : pushed) EXPECT_TRUE(stored_on(digest).contains(0));
+  EXPECT_EQ(cluster.node(0)->status().repair.surplus, pushed.size());
+  cluster.disk(2).set_capacity(std::nullopt);
   EXPECT_TRUE(balances());
 }
 
@@ -152,7 +151,7 @@ TEST_F(PlacedReplicas, CorruptReplicasAreRepairedBeforeTheIntactOneIsDropped) {
   const std::string content = content_for({1, 2});
   set_replicas(catalog::all_replicas);
   ASSERT_TRUE(push(0, content));
-  ASSERT_TRUE(eventually([&] { return holders(sha256(content)).size() == 3; }));
+  ASSERT_TRUE(eventually([&] { return stored_on(sha256(content)).size() == 3; }));
   for (const std::size_t i : {1U, 2U}) {
     cluster.stop(i);
     cluster.disk(i).flip(SimCluster::file_of(sha256(content)), 0);
@@ -160,7 +159,7 @@ TEST_F(PlacedReplicas, CorruptReplicasAreRepairedBeforeTheIntactOneIsDropped) {
     ASSERT_TRUE(cluster.wait_until_joined(limit));
   }
   set_replicas(2);
-  ASSERT_TRUE(eventually([&] { return holders(sha256(content)) == Indexes{1, 2}; }));
+  ASSERT_TRUE(eventually([&] { return stored_on(sha256(content)) == Indexes{1, 2}; }));
   for (const std::size_t i : {1U, 2U}) {
     EXPECT_EQ(cluster.node(i)->status().corrupt_blobs, 1U);
     EXPECT_TRUE(run(world, cluster.executor(i), cluster.node(i)->scrub(nullptr, 0))->corrupt.empty());
@@ -173,10 +172,10 @@ TEST_F(PlacedReplicas, FullMemberTakesPushesButNoReplicas) {
   fill_disk(1);
   push_many(0, 8);
   push_many(1, 8);
-  const auto has_three = [this](const oci::Digest& digest) { return holders(digest).size() >= 3; };
+  const auto has_three = [this](const oci::Digest& digest) { return stored_on(digest).size() >= 3; };
   ASSERT_TRUE(eventually([&] { return std::ranges::all_of(pushed, has_three); }));
   EXPECT_TRUE(std::ranges::any_of(pushed, [this](const auto& digest) { return assigned(digest).contains(1); }));
-  for (const oci::Digest& digest : pushed) EXPECT_FALSE(holders(digest).contains(1));
+  for (const oci::Digest& digest : pushed) EXPECT_FALSE(stored_on(digest).contains(1));
   cluster.disk(1).set_capacity(std::nullopt);
   EXPECT_TRUE(balances());
 }
