@@ -201,7 +201,7 @@ io::Task<void> ClusterClients::push_image(Client& client) {
     if (!slept) co_return;
   }
   const std::string tag = draw_tag(client);
-  auto put = client.random.one_in(2) ? put_watched_tag(client, repository, tag, image)
+  auto put = client.random.one_in(2) ? put_watched_tag(client, repository, tag, image, client.random.one_in(3))
                                      : put_tag(client, repository, tag, image);
   const auto answer = co_await std::move(put);
   if (!refused(answer) || world_.now() - began >= grace_) co_return;

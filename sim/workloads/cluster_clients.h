@@ -106,12 +106,15 @@ class ClusterClients {
   io::Task<void> check_lists(Client& client, std::size_t member, oci::RepositoryName repository);
 
   // cluster_leases.cc
-  // Like put_tag(), but reads the tag on other members during the write and right after it.
+  io::Task<void> begin_with_leases(Client& client);  // Run it before the faults begin.
+  // Like put_tag(), but reads the tag on other members during the write and right after it. With `cut_off`, one of them
+  // is first partitioned, if it may have a lease.
   io::Task<Answer<registry::ManifestPushed>> put_watched_tag(Client& client, oci::RepositoryName repository,
-                                                             std::string tag, Image image);
+                                                             std::string tag, Image image, bool cut_off);
   io::Task<void> watch_tag(Client& client, std::size_t reader, oci::RepositoryName repository, std::string tag,
                            Image image);
   void cut_off_reader(Client& client, std::size_t reader);
+  io::Task<void> ask_for_lease(Client& client, std::size_t member);
   io::Task<void> check_leases_resume(Client& client);
 
   // Reads the tag and records the result in the histories. Returns the digest if the response was current.

@@ -8,13 +8,36 @@
 
 namespace hansa::sim {
 
+// Any read makes a member register as a reader, or renew its lease.
+io::Task<void> ClusterClients::ask_for_lease(Client& client, std::size_t member) {
+  Request<registry::NameList> list = [credentials = access(client)](registry::Registry& registry) {
+    return registry.list_tags(credentials, mounts(), {});
+  };
+  co_await members_.call<Result<registry::NameList>>(member, std::move(list));
+}
+
+// A member registers only while it reaches all others, and a write often fails during random faults. So the members
+// take their leases first, and half of the runs begin with a write whose only fault is a reader that is cut off.
+io::Task<void> ClusterClients::begin_with_leases(Client& client) {
+  constexpr io::Duration time_to_register = std::chrono::milliseconds(150);
+  if (members_.read_leases().settings.span == io::Duration::zero()) co_return;
+  for (std::size_t member = 0; member < members_.size(); ++member) co_await ask_for_lease(client, member);
+  if (!co_await io::sleep_for(time_to_register) || client.random.one_in(2)) co_return;
+  const Image image = draw_image(client.random);
+  const auto repository = draw_repository(client);
+  for (const auto& [digest, content] : image.blobs) {
+    if (!co_await push_blob(client, repository, content)) co_return;
+  }
+  co_await put_watched_tag(client, repository, draw_tag(client), image, true);
+}
+
 io::Task<Answer<registry::ManifestPushed>> ClusterClients::put_watched_tag(Client& client,
                                                                            oci::RepositoryName repository,
-                                                                           std::string tag, Image image) {
+                                                                           std::string tag, Image image, bool cut_off) {
   const std::size_t reader = draw_member(client);
   co_await read_tag(client, reader, repository, tag);  // Takes or renews the lease.
   const bool leased = members_.read_leases().settings.span > io::Duration::zero();
-  if (leased && cuts_off_readers_ && client.random.one_in(2)) cut_off_reader(client, reader);
+  if (cut_off && leased && cuts_off_readers_) cut_off_reader(client, reader);
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
   scope.spawn("watch a tag", watch_tag(client, reader, repository, tag, image));
@@ -28,7 +51,7 @@ io::Task<Answer<registry::ManifestPushed>> ClusterClients::put_watched_tag(Clien
 // it changes nothing, and so does the refusal of a conditional one.
 io::Task<void> ClusterClients::watch_tag(Client& client, std::size_t reader, oci::RepositoryName repository,
                                          std::string tag, Image image) {
-  constexpr std::array<std::uint64_t, 2> longest_delays_us = {20'000, 80'000};  // Around the commit, and after it.
+  constexpr std::array<std::uint64_t, 2> longest_delays_us = {20'000, 200'000};  // Around the commit, and after it.
   for (const std::uint64_t longest : longest_delays_us) {
     if (!co_await io::sleep_for(std::chrono::microseconds(client.random.below(longest)))) co_return;
     switch (client.random.below(8)) {
@@ -65,11 +88,8 @@ io::Task<void> ClusterClients::check_leases_resume(Client& client) {
   const io::Duration end = world_.now() + timeout;
   for (std::size_t member = 0; member < members_.size(); ++member) {
     const std::uint64_t before = members_.leased_reads(member);
-    const Request<registry::NameList> list = [credentials = access(client)](registry::Registry& registry) {
-      return registry.list_tags(credentials, mounts(), {});
-    };
     while (members_.running(member)) {
-      co_await members_.call<Result<registry::NameList>>(member, list);
+      co_await ask_for_lease(client, member);
       if (members_.leased_reads(member) > before) break;
       if (world_.now() > end) {
         violation(client.label(member) + ": no read is answered under a lease after all faults were healed");
