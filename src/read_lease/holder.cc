@@ -79,7 +79,11 @@ HolderState Holder::observe() {
   const io::MonotonicTime now = ports_.clock.monotonic();
   const std::uint64_t reads = leased_reads_ + unleased_reads_;
   if (std::exchange(reads_seen_, reads) != reads) last_read_ = now;
-  HolderState state{.stopping = stopping_,
+  // Once a drain has ended, the other members can no longer call this node.
+  const cluster::MemberList members = ports_.members->members();
+  const cluster::MemberState* self = members.find(ports_.members->self());
+  const bool draining = self != nullptr && self->record.state == catalog::NodeState::draining;
+  HolderState state{.stopping = stopping_ || draining,
                     .used = reads != reads_at_renewal_,
                     .idle = now - last_read_,
                     .remaining = lease_.remaining(ports_.clock.boot())};

@@ -32,7 +32,7 @@ struct HolderState {
   };
   Record record = Record::absent;
   bool wanted = false;       // Enough reads have arrived to be worth a registration.
-  bool stopping = false;     // The node is shutting down.
+  bool stopping = false;     // The node is shutting down or draining.
   bool used = false;         // A read has arrived since the last renewal began.
   io::Duration idle{};       // The time since the last read.
   io::Duration remaining{};  // Of the lease. Not positive if there is none.
