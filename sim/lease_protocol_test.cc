@@ -239,7 +239,7 @@ class LoneStatelessNode : public LeaseProtocol<BucketCluster> {
   LoneStatelessNode() : LeaseProtocol(1) {}
 };
 
-TEST_F(LoneStatelessNode, TakesALeaseAndWaitsForNobody) {
+TEST_F(LoneStatelessNode, TakesALeaseAndWaitsForNoReader) {
   take_leases();
   EXPECT_TRUE(push(0, "app", "new"));
   EXPECT_EQ(time_of([&] { EXPECT_EQ(version(0), "new"); }), 0s);

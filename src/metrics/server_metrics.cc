@@ -197,7 +197,7 @@ void ServerMetrics::export_read_leases(const ReadLeaseNumbers& leases) {
   set_gauge("hansa_read_lease_held", leases.held ? 1 : 0, "1 if this node has a read lease, otherwise 0");
   set_gauge("hansa_read_lease_readers", leases.readers, "Nodes that are registered to take read leases");
   set_counter("hansa_read_lease_reads_total", leases.reads, "Reads that began under a lease instead of a barrier");
-  set_counter("hansa_read_lease_waits_total", leases.waits, "Writes and answers that waited for the holders of leases");
+  set_counter("hansa_read_lease_waits_total", leases.waits, "Writes and answers that waited for nodes with leases");
   registry_.counter("hansa_read_lease_wait_seconds_total", "Total duration of those waits", {})
       .advance_to(leases.wait_seconds);
   set_counter("hansa_read_lease_expired_waits_total", leases.expired_waits,

@@ -57,14 +57,14 @@ bool has_scoped_write(const meta::Commit& commit) {
   return std::ranges::any_of(commit.puts, is_scoped_put) || std::ranges::any_of(commit.deletes, is_scoped_delete);
 }
 
-HolderStep next_holder_step(const HolderState& state, io::Duration span, io::Duration idle_limit) {
-  if (state.record == HolderState::Record::absent) {
-    return state.wanted && !state.stopping ? HolderStep::enroll : HolderStep::wait;
+RegistrationStep next_registration_step(const RegistrationState& state, io::Duration span, io::Duration idle_limit) {
+  if (state.record == RegistrationState::Record::absent) {
+    return state.wanted && !state.stopping ? RegistrationStep::enroll : RegistrationStep::wait;
   }
-  if (state.record != HolderState::Record::active || state.stopping || state.idle >= idle_limit) {
-    return HolderStep::retire;
+  if (state.record != RegistrationState::Record::active || state.stopping || state.idle >= idle_limit) {
+    return RegistrationStep::retire;
   }
-  return state.used && state.remaining <= span / 2 ? HolderStep::renew : HolderStep::wait;
+  return state.used && state.remaining <= span / 2 ? RegistrationStep::renew : RegistrationStep::wait;
 }
 
 io::Duration pause_after_revocation(io::Duration span, unsigned revocations) {

@@ -23,7 +23,7 @@ std::optional<std::string_view> scope_of_write(std::string_view key, bool create
 bool has_scoped_write(const meta::Commit& commit);
 
 // What a process knows when it decides about its own registration.
-struct HolderState {
+struct RegistrationState {
   enum class Record : std::uint8_t {
     absent,
     active,
@@ -37,8 +37,8 @@ struct HolderState {
   io::Duration idle{};       // The time since the last read.
   io::Duration remaining{};  // Of the lease. Not positive if there is none.
 };
-enum class HolderStep : std::uint8_t { wait, enroll, renew, retire };
-HolderStep next_holder_step(const HolderState& state, io::Duration span, io::Duration idle_limit);
+enum class RegistrationStep : std::uint8_t { wait, enroll, renew, retire };
+RegistrationStep next_registration_step(const RegistrationState& state, io::Duration span, io::Duration idle_limit);
 
 // Returns how long a process waits before it registers again, after it was revoked `revocations` times in a row.
 io::Duration pause_after_revocation(io::Duration span, unsigned revocations);

@@ -53,18 +53,18 @@ TEST(Scopes, OnlyTheFirstUploadOfABlobDoesNotConcernReaders) {
   }));
 }
 
-TEST(HolderSteps, RenewsOnlyWhileReadsArriveAndRetiresWhenIdleRevokedOrStopping) {
-  using Record = HolderState::Record;
-  const auto step = [](const HolderState& state) { return next_holder_step(state, 2s, 30s); };
-  EXPECT_EQ(step({}), HolderStep::wait);
-  EXPECT_EQ(step({.wanted = true}), HolderStep::enroll);
-  EXPECT_EQ(step({.wanted = true, .stopping = true}), HolderStep::wait);
-  EXPECT_EQ(step({.record = Record::active, .used = true, .remaining = 1001ms}), HolderStep::wait);
-  EXPECT_EQ(step({.record = Record::active, .used = true, .remaining = 1s}), HolderStep::renew);
-  EXPECT_EQ(step({.record = Record::active, .used = false, .idle = 29s}), HolderStep::wait);
-  EXPECT_EQ(step({.record = Record::active, .idle = 30s}), HolderStep::retire);
-  EXPECT_EQ(step({.record = Record::active, .stopping = true}), HolderStep::retire);
-  EXPECT_EQ(step({.record = Record::revoked, .used = true}), HolderStep::retire);
+TEST(RegistrationSteps, RenewsOnlyWhileReadsArriveAndRetiresWhenIdleRevokedOrStopping) {
+  using Record = RegistrationState::Record;
+  const auto step = [](const RegistrationState& state) { return next_registration_step(state, 2s, 30s); };
+  EXPECT_EQ(step({}), RegistrationStep::wait);
+  EXPECT_EQ(step({.wanted = true}), RegistrationStep::enroll);
+  EXPECT_EQ(step({.wanted = true, .stopping = true}), RegistrationStep::wait);
+  EXPECT_EQ(step({.record = Record::active, .used = true, .remaining = 1001ms}), RegistrationStep::wait);
+  EXPECT_EQ(step({.record = Record::active, .used = true, .remaining = 1s}), RegistrationStep::renew);
+  EXPECT_EQ(step({.record = Record::active, .used = false, .idle = 29s}), RegistrationStep::wait);
+  EXPECT_EQ(step({.record = Record::active, .idle = 30s}), RegistrationStep::retire);
+  EXPECT_EQ(step({.record = Record::active, .stopping = true}), RegistrationStep::retire);
+  EXPECT_EQ(step({.record = Record::revoked, .used = true}), RegistrationStep::retire);
   EXPECT_EQ(pause_after_revocation(2s, 1), 4s);
   EXPECT_EQ(pause_after_revocation(2s, 1000), 32s);
 }

@@ -7,8 +7,8 @@
 
 #include "base/mutant.h"
 #include "io/scope.h"
-#include "read_lease/holder.h"
 #include "read_lease/peer_calls.h"
+#include "read_lease/registration.h"
 #include "read_lease/stabilizer.h"
 
 namespace hansa::read_lease {
@@ -40,21 +40,21 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
   void start() override {
     scope_.spawn("collect confirmations", stabilizer_.run(scope_));
     if (ports_.members != nullptr) scope_.spawn("evict readers", evictor_.run());
-    if (holder_.takes_leases()) scope_.spawn("hold a read lease", holder_.run());
+    if (registration_.takes_leases()) scope_.spawn("hold a read lease", registration_.run());
   }
 
-  void begin_shutdown() override { holder_.begin_shutdown(); }
+  void begin_shutdown() override { registration_.begin_shutdown(); }
 
   io::Task<void> stop() override {
     co_await scope_.close();
-    const auto retired = co_await io::with_deadline(max_wait_for_retirement, holder_.retire());
+    const auto retired = co_await io::with_deadline(max_wait_for_retirement, registration_.retire());
     if (!retired) ports_.log.info("failed to give up the read lease", {{"error", retired.error().message}});
   }
 
   Statistics statistics() const override {
-    Statistics statistics{.held = holder_.has_lease(),
+    Statistics statistics{.held = registration_.has_lease(),
                           .readers = tracker_.reader_count(),
-                          .reads = holder_.leased_reads(),
+                          .reads = registration_.leased_reads(),
                           .revocations = evictor_.revocations()};
     stabilizer_.add_statistics(statistics);
     return statistics;
@@ -62,7 +62,7 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
 
  private:
   io::Task<Result<meta::BarrierResult>> begin_read(std::string_view scope) override {
-    return holder_.takes_leases() ? holder_.begin_read(scope) : ports_.catalog.barrier();
+    return registration_.takes_leases() ? registration_.begin_read(scope) : ports_.catalog.barrier();
   }
   bool is_stable(std::string_view scope, Revision revision) const override {
     return mutant(Mutant::reader_skips_stability) || tracker_.is_stable(scope, revision);
@@ -78,7 +78,7 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
   io::Task<Result<io::PeerResponse>> handle(io::NodeId from, io::PeerRequest request) {
     HANSA_CO_TRY(const Revision revision, revision_in(request));
     if (request.verb == confirm_verb) {
-      holder_.confirm(revision);
+      registration_.confirm(revision);
     } else if (request.verb == await_verb) {
       HANSA_CO_CHECK(co_await io::with_deadline(peer_request_limit, await_commit(revision)));
     } else {
@@ -90,7 +90,7 @@ class ConnectedService final : public Service, private catalog::ReadLeases {
   const Ports ports_;
   const Settings settings_;
   Tracker tracker_{ports_};
-  Holder holder_{ports_, settings_, tracker_};
+  Registration registration_{ports_, settings_, tracker_};
   Evictor evictor_{ports_, tracker_};
   Stabilizer stabilizer_{ports_, tracker_, evictor_};
   io::TaskScope scope_{ports_.executor};

@@ -34,7 +34,7 @@ enum class Freshness : std::uint8_t {
 };
 
 // Returns true if `error` may not be reported from a read that began as `begun`. The upload of a new blob does not wait
-// for the holders of leases, so only a barrier proves that a blob or a repository is absent.
+// for nodes with leases, so only a barrier proves that a blob or a repository is absent.
 bool needs_barrier(const meta::BarrierResult& begun, const Error& error);
 
 class ConsistentReader {

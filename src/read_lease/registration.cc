@@ -1,4 +1,4 @@
-#include "read_lease/holder.h"
+#include "read_lease/registration.h"
 
 #include <algorithm>
 #include <chrono>
@@ -13,7 +13,7 @@ namespace hansa::read_lease {
 namespace {
 
 constexpr int demand_window_in_spans = 5;
-constexpr int holder_checks_per_span = 8;
+constexpr int registration_checks_per_span = 8;
 constexpr io::Duration unregistered_check_interval = std::chrono::minutes(1);
 // A confirmation often arrives just before its revision does. Waiting for that costs less than a barrier.
 constexpr io::Duration max_wait_for_floor = std::chrono::milliseconds(20);
@@ -22,7 +22,7 @@ constexpr io::Duration revocation_memory = std::chrono::minutes(10);  // After t
 
 }  // namespace
 
-io::Task<Result<meta::BarrierResult>> Holder::begin_read(std::string_view scope) {
+io::Task<Result<meta::BarrierResult>> Registration::begin_read(std::string_view scope) {
   bool leased = may_answer();
   if (!leased && has_lease()) {
     HANSA_CO_CHECK(co_await tracker_.verified().wait(lease_.floor(), max_wait_for_floor));
@@ -38,7 +38,7 @@ io::Task<Result<meta::BarrierResult>> Holder::begin_read(std::string_view scope)
 }
 
 // Passes a barrier, which also grants a lease if this process is an active reader.
-io::Task<Result<meta::BarrierResult>> Holder::renew() {
+io::Task<Result<meta::BarrierResult>> Registration::renew() {
   const Lease::Renewal renewal = lease_.begin_renewal(ports_.clock.boot());
   HANSA_CO_TRY(const meta::BarrierResult passed, co_await ports_.catalog.barrier());
   if (!tracker_.own_record()) co_return passed;
@@ -52,7 +52,7 @@ io::Task<Result<meta::BarrierResult>> Holder::renew() {
   co_return passed;
 }
 
-void Holder::count_unleased_read() {
+void Registration::count_unleased_read() {
   unleased_reads_.fetch_add(1, std::memory_order_relaxed);
   const io::MonotonicTime now = ports_.clock.monotonic();
   const MutexLock guard(mutex_);
@@ -63,19 +63,19 @@ void Holder::count_unleased_read() {
   if (++reads_in_window_ == settings_.reads_to_register) tracker_.events().increment();
 }
 
-bool Holder::take_demand() {
+bool Registration::take_demand() {
   const MutexLock guard(mutex_);
   if (reads_in_window_ < settings_.reads_to_register) return false;
   reads_in_window_ = 0;
   return ports_.clock.monotonic() - window_began_ <= 2 * demand_window_in_spans * settings_.span;
 }
 
-void Holder::begin_shutdown() {
+void Registration::begin_shutdown() {
   stopping_ = true;
   tracker_.events().increment();
 }
 
-HolderState Holder::observe() {
+RegistrationState Registration::observe() {
   const io::MonotonicTime now = ports_.clock.monotonic();
   const std::uint64_t reads = leased_reads_ + unleased_reads_;
   if (std::exchange(reads_seen_, reads) != reads) last_read_ = now;
@@ -83,51 +83,53 @@ HolderState Holder::observe() {
   const cluster::MemberList members = ports_.members->members();
   const cluster::MemberState* self = members.find(ports_.members->self());
   const bool draining = self != nullptr && self->record.state == catalog::NodeState::draining;
-  HolderState state{.stopping = stopping_ || draining,
-                    .used = reads != reads_at_renewal_,
-                    .idle = now - last_read_,
-                    .remaining = lease_.remaining(ports_.clock.boot())};
+  RegistrationState state{.stopping = stopping_ || draining,
+                          .used = reads != reads_at_renewal_,
+                          .idle = now - last_read_,
+                          .remaining = lease_.remaining(ports_.clock.boot())};
   if (const auto own = tracker_.own_record()) {
-    state.record = lease_.has_ended(own->create) ? HolderState::Record::retiring : HolderState::Record::active;
-    if (own->revoked_at) state.record = HolderState::Record::revoked;
+    state.record =
+        lease_.has_ended(own->create) ? RegistrationState::Record::retiring : RegistrationState::Record::active;
+    if (own->revoked_at) state.record = RegistrationState::Record::revoked;
   } else {
     state.wanted = take_demand();
   }
   return state;
 }
 
-io::Task<void> Holder::run() {
+io::Task<void> Registration::run() {
   io::TaskContext& context = co_await io::current_context();
   while (!context.cancelled()) {
     const std::uint64_t events = tracker_.events().value();
-    const HolderState state = observe();
-    const HolderStep step = next_holder_step(state, settings_.span, settings_.idle_limit);
+    const RegistrationState state = observe();
+    const RegistrationStep step = next_registration_step(state, settings_.span, settings_.idle_limit);
     const auto done = co_await take_step(step, state);
     if (!done && done.error().code != ErrorCode::cancelled) {
       ports_.log.debug("failed to keep a read lease", {{"error", done.error().message}});
-      if (!co_await io::sleep_for(step == HolderStep::renew ? settings_.span / 4 : settings_.span)) co_return;
+      if (!co_await io::sleep_for(step == RegistrationStep::renew ? settings_.span / 4 : settings_.span)) co_return;
     }
-    const bool registered = state.record != HolderState::Record::absent;
-    const io::Duration interval = registered ? settings_.span / holder_checks_per_span : unregistered_check_interval;
-    if (step != HolderStep::enroll && !co_await tracker_.events().wait(events + 1, interval)) co_return;
+    const bool registered = state.record != RegistrationState::Record::absent;
+    const io::Duration interval =
+        registered ? settings_.span / registration_checks_per_span : unregistered_check_interval;
+    if (step != RegistrationStep::enroll && !co_await tracker_.events().wait(events + 1, interval)) co_return;
   }
 }
 
-io::Task<Result<void>> Holder::take_step(HolderStep step, const HolderState& state) {
-  if (step == HolderStep::enroll) co_return co_await enroll();
-  if (step == HolderStep::renew) {
+io::Task<Result<void>> Registration::take_step(RegistrationStep step, const RegistrationState& state) {
+  if (step == RegistrationStep::enroll) co_return co_await enroll();
+  if (step == RegistrationStep::renew) {
     reads_at_renewal_ = reads_seen_;
     HANSA_CO_CHECK(co_await renew());
   }
-  if (step == HolderStep::retire) {
+  if (step == RegistrationStep::retire) {
     HANSA_CO_CHECK(co_await retire());
-    if (state.record == HolderState::Record::revoked) co_return co_await io::sleep_for(note_revocation());
+    if (state.record == RegistrationState::Record::revoked) co_return co_await io::sleep_for(note_revocation());
   }
   co_return Result<void>{};
 }
 
 // Returns the time until the next registration. It grows, because each revocation has delayed writes.
-io::Duration Holder::note_revocation() {
+io::Duration Registration::note_revocation() {
   const io::MonotonicTime now = ports_.clock.monotonic();
   if (now - std::exchange(last_revocation_, now) > revocation_memory) revocations_ = 0;
   const io::Duration pause = pause_after_revocation(settings_.span, revocations_++);
@@ -136,7 +138,7 @@ io::Duration Holder::note_revocation() {
   return pause;
 }
 
-io::Task<Result<void>> Holder::retire() {
+io::Task<Result<void>> Registration::retire() {
   const std::optional<Reader> own = tracker_.own_record();
   if (!own) co_return Result<void>{};
   lease_.end(own->create);
@@ -144,7 +146,7 @@ io::Task<Result<void>> Holder::retire() {
   co_return Result<void>{};
 }
 
-io::Task<Result<void>> Holder::enroll() {
+io::Task<Result<void>> Registration::enroll() {
   catalog::Planner planner = [this](const catalog::Planning& planning) {
     return plan_enroll(planning, ports_.boot, ports_.node, settings_.span);
   };
@@ -160,7 +162,7 @@ io::Task<Result<void>> Holder::enroll() {
 }
 
 // Checks that every running member can call this process, because the writes of one that cannot would be delayed.
-io::Task<Result<void>> Holder::probe_members() {
+io::Task<Result<void>> Registration::probe_members() {
   std::vector<std::string> others;
   bool is_member = false;
   for (const cluster::MemberState& member : ports_.members->members()) {

@@ -1,4 +1,4 @@
-// Holder is the reader's side of the protocol. It registers this process when reads arrive, renews its lease while
+// Registration is the reader's side of the protocol. It registers this process when reads arrive, renews its lease while
 // they continue, and ends the registration when they stop. Private to this module.
 //
 // Thread safety: call run() and retire() on the node's executor. The other methods are thread-safe.
@@ -16,9 +16,9 @@
 
 namespace hansa::read_lease {
 
-class Holder {
+class Registration {
  public:
-  Holder(const Ports& ports, const Settings& settings, Tracker& tracker)
+  Registration(const Ports& ports, const Settings& settings, Tracker& tracker)
       : ports_(ports), settings_(settings), tracker_(tracker) {}
 
   bool takes_leases() const { return settings_.span > io::Duration::zero() && ports_.members != nullptr; }
@@ -39,8 +39,8 @@ class Holder {
   io::Task<Result<meta::BarrierResult>> renew();
   void count_unleased_read();
   bool take_demand();
-  HolderState observe();
-  io::Task<Result<void>> take_step(HolderStep step, const HolderState& state);
+  RegistrationState observe();
+  io::Task<Result<void>> take_step(RegistrationStep step, const RegistrationState& state);
   io::Task<Result<void>> enroll();
   io::Task<Result<void>> probe_members();
   io::Duration note_revocation();
