@@ -1,5 +1,5 @@
 // Ledger decides which revisions are stable. It lists the other readers and the changes that one of them may lack. A
-// change is stable once each reader has confirmed it, registered after it, or can no longer have a lease from before it.
+// change is stable once each reader has confirmed it, registered after it, or has no lease from before it any more.
 //
 // The ledger performs no I/O and reads no clock. It is not thread-safe. Private to this module.
 #pragma once

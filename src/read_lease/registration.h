@@ -1,5 +1,5 @@
-// Registration is the reader's side of the protocol. It registers this process when reads arrive, renews its lease while
-// they continue, and ends the registration when they stop. Private to this module.
+// Registration is the reader's side of the protocol. It registers this process when reads arrive, renews its lease
+// while they continue, and ends the registration when they stop. Private to this module.
 //
 // Thread safety: call run() and retire() on the node's executor. The other methods are thread-safe.
 #pragma once

@@ -11,7 +11,8 @@ namespace {
 // writers wait, which is slower but never wrong.
 constexpr std::string_view unleased_kinds[] = {
     // The metadata store, its members and its readers.
-    "head", "tick", "layout", "addresses", "format", "bucket-cluster", "node", "alive", "holds", "seat", "reader",
+    "head", "tick", "layout", "addresses", "format", "bucket-cluster", "node", "alive", "holds", "reader",
+    "seat",  // Stored name.
     // Conflict keys.
     "in", "quota",
     // Background work.
@@ -20,7 +21,7 @@ constexpr std::string_view unleased_kinds[] = {
     "pulls", "folded", "stats"};
 // The kinds whose keys continue with the name of a repository.
 constexpr std::string_view repository_kinds[] = {"repo",  "manifest", "tag",     "link",
-                                                 "grave", "expired",  "pending", "incomplete"};
+                                                 "grave", "expired",  "pending", "incomplete"};  // Stored names.
 // The kinds that the upload of a new blob creates. A node that lacks them finds no blob or no repository, and it
 // reports neither without a barrier.
 constexpr std::string_view upload_kinds[] = {"link", "repo", "object"};

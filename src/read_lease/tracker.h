@@ -31,8 +31,8 @@ class Tracker {
   Result<void> start();
 
   Level& applied() { return applied_; }  // The last revision from the feed, or 0 until catch_up() after a reload.
-  // The last revision from the feed that wrote `head`. A watch may lose a commit and still deliver the expiry of an etcd
-  // lease, so only this proves that the view has all earlier commits (H2).
+  // The last revision from the feed that wrote `head`. A watch may lose a commit and still deliver the expiry of an
+  // etcd lease, so only this proves that the view has all earlier commits (H2).
   Level& verified() { return verified_; }
   Level& stable() { return stable_; }  // All changes up to this revision are stable.
   Level& events() { return events_; }  // Rises when a reader's record changes. Others may raise it too.
