@@ -115,7 +115,7 @@ io::Task<RemoteBlobs::Opened> RemoteBlobs::open(Read read) {
   }
   // A response without a body needs only the size, so it requests one byte.
   const ReplicaReader::Request request{
-      .digest = read.digest, .offset = read.offset, .length = std::max<std::uint64_t>(read.length, 1), .hash = whole};
+      .digest = read.digest, .offset = read.offset, .length = std::max<std::uint64_t>(read.length, 1)};
   co_return co_await ReplicaReader::open(replicas_, request);
 }
 
