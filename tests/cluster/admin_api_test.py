@@ -32,6 +32,10 @@ class AdminApi(ct.TestCase):
         self.assertIn('may_stop', json.loads(node.expect(200, 'POST', f'{STATUS}/may-stop?member={other}', None, root).body))
         members = json.loads(node.expect(200, 'GET', STATUS, None, root).body)['members']
         self.assertEqual([member['state'] for member in members], ['active'] * 2)
+        node.expect(400, 'POST', f'{STATUS}/replicas', None, root)
+        node.expect(412, 'POST', f'{STATUS}/replicas?count=3', None, root)
+        node.expect(200, 'POST', f'{STATUS}/replicas?count=2', None, root)
+        self.assertEqual(json.loads(node.expect(200, 'GET', STATUS, None, root).body)['layout']['replicas'], 2)
 
     def test_there_is_no_administrator_without_access_control(self):
         for name, users, user in (('open', None, None), ('closed', USERS, 'root')):

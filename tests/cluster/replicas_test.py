@@ -134,7 +134,6 @@ class Changes(ct.TestCase):
         first, client = cluster.nodes[0], ct.Node(cluster.urls[1], 60.0)
         for count, message in (('1', 'from 2 to 16'), ('many', 'from 2 to 16'), ('4', 'add members first')):
             self.assertIn(message, bk.refusal('cluster', 'replicas', count, first.config))
-        client.expect(400, 'POST', '/v2/_hansa/cluster/replicas')
         digests = [client.push_blob('old', blob) for blob in rt.random_blobs(1, 30, 1000)]
         pusher = pushes.Pusher('new', cluster, layer=1000, pause=0.5)
         pusher.start()
@@ -142,9 +141,9 @@ class Changes(ct.TestCase):
 
         cluster.hansa('cluster', 'replicas', '2', first.config)
         self.wait_while_pulling(cluster, digests, 2)
-        client.expect(200, 'POST', '/v2/_hansa/cluster/replicas?count=3')
+        cluster.hansa('cluster', 'replicas', '3', cluster.nodes[1].config)
         self.wait_while_pulling(cluster, digests, 3)
-        self.assertIn('too few active members', bk.refusal('cluster', 'drain', first.name, first.config))
+        self.assertIn('too few active members', bk.refusal('cluster', 'drain', first.id, first.config))
 
         cluster.configure(first, {'replicas': 4})
         status = cluster.wait_status(lambda status: status['drift'], 'the files differ')
@@ -174,7 +173,7 @@ class Changes(ct.TestCase):
                                extra={'cluster': {'replicas': 2}})
         full = cluster.nodes[2]
         for node in cluster.nodes:
-            cluster.wait_status(lambda status: any(f'{full.name} is full' in line for line in status['degraded']),
+            cluster.wait_status(lambda status: any(f'{cluster.name_of(full)} is full' in line for line in status['degraded']),
                                 'the full member is reported', node)
         clients, digests = cluster.clients(60.0), []
         for number, blob in enumerate(rt.random_blobs(1, 18, 300_000)):

@@ -50,7 +50,7 @@ class Zones(ct.TestCase):
         self.assertLess(max(abs(share - 1) for share in shares), 0.15)
         text = self.nodes.hansa('cluster', 'status', self.nodes.nodes[0].config, check=False).stdout
         self.assertIn('replicas: 3 of each blob, in 3 zones', text)
-        self.assertRegex(text, rf'{self.nodes.nodes[2].name} +b +100 +[\d.]+ \w+ in \d+ blobs')
+        self.assertRegex(text, rf'{self.nodes.name_of(self.nodes.nodes[2])} +b +100 +[\d.]+ \w+ in \d+ blobs')
 
     def check_join(self):
         before = self.nodes.total('hansa_fetched_bytes_total')

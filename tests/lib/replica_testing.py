@@ -33,6 +33,10 @@ class ReplicaCluster(ct.DisposableCluster):
         node.config.with_suffix('.new').write_text(json.dumps(config))
         node.config.with_suffix('.new').replace(node.config)
 
+    @staticmethod
+    def name_of(node):
+        return f'localhost:{node.ports["http"]}'
+
     def status(self, node=None):
         return json.loads(ct.tool.get((node or self.nodes[0]).url + '/v2/_hansa/cluster', 30.0)[1])
 
