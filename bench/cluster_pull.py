@@ -163,7 +163,8 @@ def row(figures, rate):
 def with_replicas(options):
     """Measures one layer, which is the worst case: without extra copies it could use only R links."""
     options.nodes = options.nodes or '5'
-    layers, rounds = options.layers or 1, options.rounds or max(1, 8 // (options.layers or 1))
+    layers = options.layers or 1
+    rounds = options.rounds or max(1, 16 // layers)
     lines = [REPLICAS_HEADING, '',
              f'`./dev bench cluster-pull --replicas {options.replicas}` runs the same {CLIENTS} clients and links of {options.rate} Mbit/s. '
              f'Each layer is stored on {options.replicas} nodes,',
@@ -181,7 +182,7 @@ def main():
     parser.add_argument('--nodes', help='cluster sizes; default: 1,2,3,5, or 5 with --replicas')
     parser.add_argument('--replicas', type=int, help='store each blob on this many nodes')
     parser.add_argument('--layers', type=int, help='with --replicas: layers of the image; default: 1')
-    parser.add_argument('--rounds', type=int, help='with --replicas: pulls by each client; default: 8 layers in all')
+    parser.add_argument('--rounds', type=int, help='with --replicas: pulls by each client; default: 16 layers in all')
     parser.add_argument('--rate', type=int, default=200, help='Mbit/s of each node\'s link')
     parser.add_argument('--layer-mib', type=int, default=16)
     parser.add_argument('--ranges', action='store_true', help='use one layer, fetched in ranges')

@@ -77,7 +77,8 @@ class Zones(ct.TestCase):
         # An election may be running, during which the answer is the same but is marked as possibly stale.
         clients = [ct.Node(node.url, 60.0) for node in (survivor, *others)]
         self.assertEqual(clients[0].tag('app', 'last')[0], image[0])
-        for number, digest in enumerate(image[1] + self.digests):
+        self.assertLessEqual(set(self.digests), set().union(*map(rt.stored, self.nodes.nodes[2:])))
+        for number, digest in enumerate(image[1] + self.digests[:50]):
             clients[number % len(clients)].blob('app', digest)
         status = self.nodes.wait_status(lambda status: status['under_replicated_blobs'] >= BLOBS and
                                         status['health'] == 'degraded', 'the loss is reported', survivor)
