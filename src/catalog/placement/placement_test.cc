@@ -221,5 +221,14 @@ TEST_F(PlacedLayouts, LostMemberLeavesOnlyIfEnoughMembersAndZonesRemain) {
   EXPECT_EQ(change({"n2"}), (Ids{"n1", "n3", "n4", "n5"}));
 }
 
+TEST_F(PlacedLayouts, WriteQuorumStaysWhileALostMemberIsNotForgotten) {
+  form(2, {"", "", ""});
+  for (const char* id : {"n2", "n3"}) stop(id);
+  ASSERT_EQ(change({"n3"}), (Ids{"n1", "n2"}));
+  fixture.must([](const Planning& p) { return plan_forget(p, "n2"); });
+  EXPECT_EQ(change({"n3"}), (Ids{"n1", "n3"}));
+  EXPECT_EQ(layout().write_copies, 2U);
+}
+
 }  // namespace
 }  // namespace hansa::catalog

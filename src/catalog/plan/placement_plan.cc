@@ -80,16 +80,17 @@ Result<std::vector<std::string>> wanted_members(const Planning& planning, const 
                                                 const std::set<std::string>& lost) {
   HANSA_TRY(const auto nodes, planning.view.nodes());
   std::vector<std::string> members;
-  std::vector<std::string> draining;
+  std::vector<std::string> reserves;  // Nodes that are wanted only for the write quorum.
   std::vector<std::string> dead;
   ClusterLayout registered;  // Has the zones of the nodes that join, too.
   for (const Member& node : nodes) {
     const bool inside = lists_member(layout.members, node.id);
-    if (inside && node.record.state == NodeState::draining) draining.push_back(node.id);
+    if (inside && node.record.state == NodeState::draining) reserves.insert(reserves.begin(), node.id);
     if (node.record.state != NodeState::active || node.record.role != NodeRole::store) continue;
     HANSA_TRY(const Revision alive, planning.view.mod_of(keys::alive(node.id)));
     registered.attributes[node.id] = node.record.attributes;
     if (inside || alive != 0) members.push_back(node.id);
+    if (!inside && alive == 0) reserves.push_back(node.id);
     if (inside && alive == 0 && lost.contains(node.id)) dead.push_back(node.id);
   }
   for (const std::string& id : dead) {
@@ -98,8 +99,8 @@ Result<std::vector<std::string>> wanted_members(const Planning& planning, const 
     const bool keeps_zones = has_several_zones(registered, rest) || !has_several_zones(registered, members);
     if (rest.size() >= layout.replicas && keeps_zones) members = std::move(rest);
   }
-  // Only the operator's decision to forget a member may lower the write quorum.
-  for (std::string& id : draining) {
+  // Only the operator's decision to forget all members but one may lower the write quorum.
+  for (std::string& id : reserves) {
     if (members.size() < durable_copies) members.push_back(std::move(id));
   }
   if (members.empty()) return layout.members;
