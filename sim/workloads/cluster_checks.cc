@@ -101,7 +101,7 @@ bool ClusterPushPull::is_present(catalog::Snapshot& view, const oci::Digest& dig
   const auto shows = [&](const oci::RepositoryName& repository) {
     const auto blob = view.blob(repository, digest);
     const auto manifest = view.manifest(repository, digest);
-    return !blob || *blob || !manifest || *manifest;
+    return (blob && *blob) || (manifest && *manifest);  // An injected disk fault may fail these reads too.
   };
   return shows(mounts()) || std::ranges::any_of(repositories_, shows) ||
          std::ranges::any_of(loose_blob_repositories(), shows);

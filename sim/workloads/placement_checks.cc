@@ -54,7 +54,7 @@ void PlacementRun::check_two_replicas() {
   auto view = newest_view();
   if (!view) return;
   for (const oci::Digest& digest : ever_pushed()) {
-    const std::size_t promised = losses_ > 0 || corrupted_.contains(digest) ? 1 : catalog::durable_copies;
+    const std::size_t promised = catalog::durable_copies - (losses_ > 0 ? 1 : 0) - corrupted_.count(digest);
     const std::size_t replicas = cluster_.replica_count(digest);
     if (replicas >= promised || !is_present(*view, digest)) continue;
     violation("P5 violated: " + digest.text() + " has only " + std::to_string(replicas) + " replicas");
