@@ -12,7 +12,7 @@ namespace {
 
 bool is_secret(std::string_view name) {
   return http::same_name(name, "Authorization") || http::same_name(name, "Cookie") ||
-         http::same_name(name, "Proxy-Authorization");
+         http::same_name(name, "Proxy-Authorization") || http::same_name(name, "Hansa-Cache");
 }
 
 std::string cut(const std::string& text, std::size_t limit) {

@@ -66,6 +66,9 @@ http::Response redirect(const Call& call, const registry::BlobRedirect& to, cons
 
 http::Response decision(http::Response response, const Call& call, const registry::BlobContent& content) {
   response.status = 204;
+  // A caching proxy must not give this response to a client that wants the blob (RFC 9111, section 4.1). Cache-Control
+  // is not used for that, because the cache node passes it on to its client.
+  response.headers.add("Vary", "*");
   response.headers.add(std::string(blob_header), std::string(content.reader ? blob_arriving : blob_stored));
   response.headers.add(std::string(blob_size_header), std::to_string(content.head.size));
   response.headers.add(std::string(blob_repository_header), call.repository.text());

@@ -1,7 +1,9 @@
 #include "cache/node/proxy.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "api/distribution/blob_content.h"
@@ -30,6 +32,12 @@ std::optional<Use> use_of(const http::Ranges& ranges, std::uint64_t size) {
   return ranges.list.size() == 1 && ranges.list.front().length == size ? Use::to_end : Use::ranges;
 }
 
+// A proxy before the store nodes would resolve "..", and could pass the request, with the credential of this node, to
+// another application on the same host. Some proxies also do that after an encoded slash.
+bool leads_upwards(const std::string& segment) {
+  return segment.starts_with("..") || segment.contains("/..") || segment.contains("\\..");
+}
+
 }  // namespace
 
 void Proxy::set_client_authority(std::string fingerprint) {
@@ -52,6 +60,9 @@ io::Task<Result<http::ClientResponse>> Proxy::ask_store(const http::Request& req
 io::Task<Result<http::Response>> Proxy::serve_client(http::Request& request) {
   if (request.method == http::Method::other || !request.target.starts_with('/')) {
     co_return make_error(ErrorCode::unsupported, Subject::request, "a cache node does not forward this request");
+  }
+  if (std::ranges::any_of(request.segments, leads_upwards)) {
+    co_return make_error(ErrorCode::invalid, Subject::request, "a cache node does not forward a path with \"..\"");
   }
   // The store node knows which paths are blobs. A request with a body could not be sent a second time.
   const bool has_body = request.chunked || request.content_length.value_or(0) > 0;
@@ -77,7 +88,9 @@ io::Task<Result<http::Response>> Proxy::serve_granted(const http::Request& reque
   if (!use) co_return make_error(ErrorCode::range, Subject::blob, "the request asks for no bytes");
   HANSA_CO_TRY(content.reader, co_await cache_.open(std::move(blob), *use));
   http::Response response;
-  response.headers = end_to_end_fields(decision);
+  for (const http::Headers kept = end_to_end_fields(decision); const auto& [name, value] : kept.fields()) {
+    if (!http::same_name(name, "Vary")) response.headers.add(name, value);  // It describes only the decision.
+  }
   co_return distribution::with_content(std::move(response), request.headers, content);
 }
 
