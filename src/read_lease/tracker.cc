@@ -49,11 +49,15 @@ Result<void> Tracker::start() {
 
 void Tracker::on_changes(const meta::ChangeSet& changes) {
   const MutexLock guard(mutex_);
-  if (applied_.value() == 0 || (changes.revision <= applied_.value() && !changes.more)) return;
-  // A reload reports only the differences, which hide a record that was created and deleted in the meantime.
+  if (applied_.value() == 0) return;
   const auto is_head = [](const meta::Change& change) { return change.now.key == meta::head_key; };
   const auto head = std::ranges::find_if(changes.changes, is_head);
-  if (changes.more || (head != changes.changes.end() && head->now.version != ++head_version_)) {
+  const bool has_head = head != changes.changes.end();
+  // The reload after a lost commit may report it at a revision that the feed has already reached (H2).
+  const bool reached = changes.revision <= applied_.value();
+  if (reached && !changes.more && (!has_head || head->now.version <= head_version_)) return;
+  // A reload reports only the differences, which hide a record that was created and deleted in the meantime.
+  if (reached || changes.more || (has_head && head->now.version != ++head_version_)) {
     invalidate();
     events_.increment();
     return;
@@ -69,7 +73,7 @@ void Tracker::on_changes(const meta::ChangeSet& changes) {
   ledger_.apply(changes.revision, scoped, ports_.clock.monotonic());
   publish_stable();
   applied_.set(changes.revision);
-  if (head != changes.changes.end()) verified_.set(changes.revision);
+  if (has_head) verified_.set(changes.revision);
 }
 
 void Tracker::invalidate() {
