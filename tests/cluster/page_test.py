@@ -279,6 +279,13 @@ class FakeStatusPage(PageCase):
         self.assertEqual(' '.join(self.text('#shares tbody tr:nth-child(2)').split()), 'n4 a 100 4.0 GB in 500 blobs 2.0 GB –')
         self.assertEqual([self.browser.run(MEMBERS)[name][1] for name in ('n2', 'n4')], ['disk full', 'rebalancing'])
 
+    def test_page_lists_the_cache_nodes(self):
+        self.respond_with(self.members(2) | {'cache_nodes': [
+            {'site': 'berlin', 'url': 'http://10.0.0.7:5000', 'credential': '3f9c0a51d2e7', 'version': '1',
+             'cache_bytes': MIB, 'cache_limit': 16 * MIB, 'hits': 3, 'misses': 1}]})
+        self.open()
+        self.assertRegex(self.text('#cache-nodes tbody'), r'(?s)10.0.0.7:5000.*berlin.*75 % of 4 reads')
+
     def test_markup_and_scripts_in_the_status_are_shown_as_text(self):
         status = self.members(2)
         evil = '<img src=x onerror="document.title=1"><script>window.owned = 1</script>'

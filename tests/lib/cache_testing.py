@@ -1,0 +1,64 @@
+"""Fixtures for tests of cache nodes."""
+import base64
+import json
+
+import hansa_testing as ht
+
+MIB = 1024 * 1024
+SECONDS = 60
+METRICS = {'extensions': {'metrics': {'enable': True}}}
+
+
+def create(config_file, site, *options):
+    """Creates a credential on the store node with this configuration. Returns its fields, which include `join`."""
+    return json.loads(ht.run(ht.BINARY, 'cache', 'create', '--json', '--site', site, *options, config_file).stdout)
+
+
+def revoke(config_file, credential):
+    ht.run(ht.BINARY, 'cache', 'revoke', '--id', credential['id'], config_file)
+
+
+def status(config_file):
+    return json.loads(ht.run(ht.BINARY, 'cluster', 'status', '--json', config_file, check=False).stdout)
+
+
+def listed(config_file, site):
+    """Returns the URLs of the site's nodes in the cluster status."""
+    return {node['url'] for node in status(config_file)['cache_nodes'] if node['site'] == site}
+
+
+def basic(login):
+    return {'Authorization': 'Basic ' + base64.b64encode(login.encode()).decode()}
+
+
+def sample(metrics, name):
+    """Returns the value of `name`, which includes any labels, in the response of /metrics."""
+    values = dict(line.rsplit(' ', 1) for line in metrics.body.decode().splitlines() if not line.startswith('#'))
+    return float(values[name])
+
+
+def sent_by_store(metrics):
+    """Returns the bytes of blobs that have left a store node, by any route."""
+    return sample(metrics, 'hansa_cache_gateway_sent_bytes_total') + sample(metrics, 'hansa_blob_sent_bytes_total')
+
+
+class CacheNode(ht.Server):
+    def __init__(self, directory, credential, config=None, **options):
+        settings = {'role': 'cache', 'cache': {'join': credential['join'], 'stopDelay': '0s'}} | METRICS
+        super().__init__(directory, config=json.loads(json.dumps(settings)), **options)
+        ht.merge(self.config, config or {})
+        self.url = f'{"https" if self.tls else "http"}://127.0.0.1:{self.port}'
+
+    def metric(self, name):
+        return sample(self.request('GET', '/metrics'), f'hansa_cache_node_{name}')
+
+    def files(self):
+        return list((self.root / '_cache-node/blobs').iterdir())
+
+    def has(self, digest):
+        return any(file.name.endswith(digest.removeprefix('sha256:')) for file in self.files())
+
+
+def await_site(nodes):
+    """Waits until each node knows all of them and no other."""
+    ht.wait_for(lambda: all(node.metric('site_nodes') == len(nodes) for node in nodes), SECONDS, 'the site has formed')
