@@ -26,7 +26,9 @@ TEST(Roster, ListsTheLiveNodesOfOneSiteAndIsCompleteOnlyAfterAWhile) {
   const SiteView both = roster.record(report_of("here", "b"), start + roster_settle_time);
   EXPECT_TRUE(both.complete);
   EXPECT_THAT(both.nodes, ElementsAre("a", "b"));
-  EXPECT_THAT(roster.record(report_of("here", "b"), start + report_lifetime).nodes, ElementsAre("b"));
+  const SiteView after_a_pause = roster.record(report_of("here", "b"), start + report_lifetime);
+  EXPECT_THAT(after_a_pause.nodes, ElementsAre("b"));
+  EXPECT_FALSE(after_a_pause.complete);
   Report leaving = report_of("here", "b");
   leaving.leaving = true;
   roster.record(leaving, start + report_lifetime);

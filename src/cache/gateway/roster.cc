@@ -1,5 +1,7 @@
 #include "cache/gateway/roster.h"
 
+#include <algorithm>
+
 namespace hansa::cache {
 
 // Runs at most once a second, so that a heartbeat does not cost a pass over all nodes.
@@ -16,6 +18,9 @@ SiteView Roster::record(const Report& report, io::MonotonicTime now) {
   const MutexLock guard(mutex_);
   expire(now);
   Site& site = sites_.try_emplace(report.site, Site{.since = now}).first->second;
+  // After a pause, another member has received the reports in between.
+  const auto is_recent = [now](const auto& node) { return now - node.second.seen <= roster_settle_time; };
+  if (std::ranges::none_of(site.nodes, is_recent)) site.since = now;
   count_ -= site.nodes.erase(report.url);
   if (!report.leaving && site.nodes.size() < max_site_nodes && count_ < max_cache_nodes) {
     site.nodes.emplace(report.url, Entry{.report = report, .seen = now});

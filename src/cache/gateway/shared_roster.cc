@@ -35,7 +35,7 @@ io::Task<Result<std::string>> SharedRoster::ask(io::NodeId member, std::string a
   co_return co_await io::read_to_end(std::move(response.body), max_roster_bytes);
 }
 
-io::Task<std::optional<std::string>> SharedRoster::ask_members(std::string arguments) {
+io::Task<std::optional<std::string>> SharedRoster::ask_members(std::string arguments, bool& failed_over) {
   if (!cluster_) co_return std::nullopt;
   std::vector<io::NodeId> order;
   for (const auto members = cluster_->members.members(); const cluster::MemberState& member : members) {
@@ -47,14 +47,17 @@ io::Task<std::optional<std::string>> SharedRoster::ask_members(std::string argum
     if (member == cluster_->members.self()) break;
     auto answer = co_await io::with_deadline(roster_timeout, ask(member, arguments));
     if (answer) co_return *std::move(answer);
+    failed_over = true;
   }
   co_return std::nullopt;
 }
 
 io::Task<SiteView> SharedRoster::record(Report report) {
-  const auto answer = co_await ask_members(cloud::format_json({{"report", encode(report)}}));
+  bool failed_over = false;
+  const auto answer = co_await ask_members(cloud::format_json({{"report", encode(report)}}), failed_over);
   auto remote = decode_site_view(answer.value_or(""));
   SiteView view = remote ? *std::move(remote) : own_.record(report, clock_.monotonic());
+  if (failed_over) view.complete = false;  // The other reports of the site may still reach the first member.
   if (!cluster_) co_return view;
   for (const auto members = cluster_->members.members(); const cluster::MemberState& member : members) {
     if (serves_caches(*cluster_, member)) view.stores.push_back(member.record.addresses.client);
@@ -63,7 +66,8 @@ io::Task<SiteView> SharedRoster::record(Report report) {
 }
 
 io::Task<std::string> SharedRoster::list_json() {
-  auto answer = co_await ask_members("{}");
+  bool failed_over = false;
+  auto answer = co_await ask_members("{}", failed_over);
   if (answer && cloud::parse_json(*answer).is_array()) co_return *std::move(answer);
   co_return reports_json(own_.list(clock_.monotonic()));
 }

@@ -32,8 +32,8 @@ class SharedRoster {
   io::Task<Result<io::PeerResponse>> serve(io::PeerRequest request);
 
  private:
-  // Returns nullopt if this node must use its own roster.
-  io::Task<std::optional<std::string>> ask_members(std::string arguments);
+  // Returns nullopt if this node must use its own roster. Sets `failed_over` if a member did not answer.
+  io::Task<std::optional<std::string>> ask_members(std::string arguments, bool& failed_over);
   io::Task<Result<std::string>> ask(io::NodeId member, std::string arguments);
 
   io::Clock& clock_;
