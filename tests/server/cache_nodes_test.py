@@ -203,6 +203,10 @@ class Access(Case):
         self.assertEqual(node.request('GET', BLOB_PATH, headers={'Hansa-Grant': grant}).status, 403)
 
         self.assertEqual(node.request('GET', '/v2/_hansa/cache/heartbeat', user='ann').status, 404)
+        for target in ('/../other', '/%2e%2e/other', '/v2%2f..%2f..%2fother'):
+            response = node.request('GET', target, headers=own)
+            self.assertEqual((response.status, b'does not forward' in response.body), (400, True), target)
+        self.assertEqual(self.store.request('GET', other, headers=relayed, user='ann').headers['Vary'], '*')
         for log in (node.log(), self.store.log()):
             self.assertNotIn(own['Hansa-Cache'].split('.')[1], log)
 
