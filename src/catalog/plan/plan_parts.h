@@ -53,8 +53,8 @@ Result<Stored<ClusterLayout>> require_layout(const Planning& planning);
 Result<void> compare_tick(const Planning& planning, Draft& draft);
 
 // Returns the "node#disk" of each valid receipt, and adds compares on the tick, the layout and those nodes. Fails with
-// ErrorCode::conflict if there are fewer valid receipts than the write quorum (H1, H4), or if they are all from one zone
-// although another zone has an active member.
+// ErrorCode::conflict if there are fewer valid receipts than the write quorum (H1, H4), or if they are all from one
+// zone although another zone has an active member.
 Result<std::vector<std::string>> count_receipts(const Planning& planning, const std::vector<ReplicaReceipt>& receipts,
                                                 Draft& draft);
 

@@ -87,13 +87,13 @@ TEST(SurplusReplicasTest, NewReceiptInvalidatesARunningAttempt) {
   EXPECT_TRUE(surplus.due(now, 10).empty());
 }
 
-TEST(SurplusReplicasTest, FilesThatCannotBeDroppedMakeRoomForOthers) {
+TEST(SurplusReplicasTest, FilesThatCannotBeDroppedMakeSpaceForOthers) {
   SurplusReplicas surplus(2);
   io::MonotonicTime now;
   for (const char* text : {"a", "b", "c"}) surplus.add({.digest = digest_of_text(text), .size = 1}, now);
   EXPECT_EQ(surplus.totals().blobs, 2U);
   EXPECT_TRUE(surplus.take_incomplete());
-  for (int round = 0; round < 10 && !surplus.wait_for_room(); ++round, now = now + max_drop_retry_delay) {
+  for (int round = 0; round < 10 && !surplus.wait_for_space(); ++round, now = now + max_drop_retry_delay) {
     for (const auto& attempt : surplus.due(now, 10)) surplus.postpone(attempt, now);
   }
   EXPECT_EQ(surplus.totals().bytes, 0U);

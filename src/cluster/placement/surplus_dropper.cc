@@ -69,7 +69,7 @@ void SurplusDropper::adopt(std::shared_ptr<const catalog::Placement> placement) 
 
 io::Task<Result<void>> SurplusDropper::continue_listing(const catalog::Placement& placement) {
   if (!listing_ && now() >= next_listing_) listing_ = surplus_.take_incomplete();
-  while (listing_ && surplus_.wait_for_room()) {
+  while (listing_ && surplus_.wait_for_space()) {
     const std::uint64_t unlisted = ports_.files.unlisted();
     HANSA_CO_TRY(const auto page, co_await ports_.files.list(listed_to_, drop_listing_page));
     if (ports_.files.unlisted() != unlisted) surplus_.note_incomplete();

@@ -86,7 +86,7 @@ bool SurplusReplicas::take_incomplete() {
   return std::exchange(incomplete_, false);
 }
 
-bool SurplusReplicas::wait_for_room() {
+bool SurplusReplicas::wait_for_space() {
   const MutexLock lock(mutex_);
   crowded_ = entries_.size() > limit_ / 2;
   return !crowded_;

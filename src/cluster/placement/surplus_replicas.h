@@ -40,7 +40,7 @@ class SurplusReplicas {
   std::vector<Attempt> due(io::MonotonicTime now, std::size_t count) const;
   // Returns true if add() and clear() have not touched the file since due() returned `attempt`.
   bool is_current(const Attempt& attempt) const;
-  // These two end an attempt, and do nothing unless it is current. If other files are waiting for room, postpone()
+  // These two end an attempt, and do nothing unless it is current. If other files are waiting for space, postpone()
   // gives up a file that has reached the longest wait.
   void remove(const Attempt& attempt);
   void postpone(const Attempt& attempt, io::MonotonicTime now);
@@ -49,8 +49,8 @@ class SurplusReplicas {
   // Records that a surplus file may exist that is not tracked. take_incomplete() returns and resets that state.
   void note_incomplete();
   bool take_incomplete();
-  // Returns true if at least half of the limit is unused. Otherwise the caller is taken to be waiting for room.
-  bool wait_for_room();
+  // Returns true if at least half of the limit is unused. Otherwise the caller is taken to be waiting for space.
+  bool wait_for_space();
   Totals totals() const;
 
  private:
@@ -70,7 +70,7 @@ class SurplusReplicas {
   std::uint64_t bytes_ HANSA_GUARDED_BY(mutex_) = 0;
   std::uint64_t versions_ HANSA_GUARDED_BY(mutex_) = 0;
   bool incomplete_ HANSA_GUARDED_BY(mutex_) = false;
-  bool crowded_ HANSA_GUARDED_BY(mutex_) = false;  // Files are waiting for room.
+  bool crowded_ HANSA_GUARDED_BY(mutex_) = false;  // Files are waiting for space.
 };
 
 }  // namespace hansa::cluster

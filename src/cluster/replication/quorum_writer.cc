@@ -66,11 +66,11 @@ std::vector<io::NodeId> QuorumWriter::relay_candidates() {
   if (!quorum || quorum->is_complete()) return {};
   auto targets = selector_.write_targets();
   quorum->keep_other_zones(targets);
-  const auto has_room = [](const MemberState& member) { return member.alive && !member.load.full; };
-  const bool some_have_room = std::ranges::any_of(targets, has_room);
+  const auto has_space = [](const MemberState& member) { return member.alive && !member.load.full; };
+  const bool some_have_space = std::ranges::any_of(targets, has_space);
   std::vector<io::NodeId> ids;
   for (auto& member : targets) {
-    if (!member.load.full || !some_have_room) ids.push_back(std::move(member.id));
+    if (!member.load.full || !some_have_space) ids.push_back(std::move(member.id));
   }
   return ids;
 }

@@ -4,8 +4,8 @@
 // appear as "referenced but not present". See docs/design/replication.md.
 //
 // Placement. If the layout has a number of replicas, all of this applies only to the blobs that it assigns to this
-// node, and each new layout needs a new scan. The node also fetches a blob in place of a member whose disk is full if it
-// is next in the blob's ranking. The watermark does not claim such a substitute replica (docs/design/placement.md).
+// node, and each new layout needs a new scan. The node also fetches a blob in place of a member whose disk is full if
+// it is next in the blob's ranking. The watermark does not claim such a substitute replica (docs/design/placement.md).
 //
 // Backfill. The replicator scans the referenced blobs once and then follows the change feed. The watermark's revision
 // is the highest one without pending blobs (missing_blobs.h). It also stays below a manifest whose references are

@@ -156,7 +156,7 @@ io::Task<Result<void>> UploadRouter::push(auth::Access who, oci::RepositoryName 
   return local_.push(std::move(who), std::move(repository), std::move(digest), body);
 }
 
-// Unlike a push in one step, a session can move to a member that has room.
+// Unlike a push in one step, a session can move to a member that has space.
 io::Task<Result<void>> UploadRouter::push_in_session(auth::Access who, oci::RepositoryName repository,
                                                      oci::Digest digest, io::ByteSource& body) {
   HANSA_CO_TRY(const auto opened, co_await begin(who, repository, digest.algorithm()));

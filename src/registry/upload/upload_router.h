@@ -34,8 +34,8 @@ class UploadRouter {
                std::optional<Failover> failover)
       : local_(local), sessions_(sessions), cluster_(cluster), failover_(failover) {}
 
-  // These methods implement Registry::push_blob(), begin_upload(), upload_status(), append_upload(), finish_upload() and
-  // cancel_upload().
+  // These methods implement Registry::push_blob(), begin_upload(), upload_status(), append_upload(), finish_upload()
+  // and cancel_upload().
   io::Task<Result<void>> push(auth::Access who, oci::RepositoryName repository, oci::Digest digest,
                               io::ByteSource& body);
   io::Task<Result<UploadStatus>> begin(auth::Access who, oci::RepositoryName repository, oci::Algorithm algorithm);
