@@ -168,7 +168,7 @@ def with_replicas(options):
     lines = [REPLICAS_HEADING, '',
              f'`./dev bench cluster-pull --replicas {options.replicas}` runs the same {CLIENTS} clients and links of {options.rate} Mbit/s. '
              f'Each layer is stored on {options.replicas} nodes,',
-             f'and nobody has pulled it before. Each client pulls the image {rounds} times. The time includes making the extra copies.', '',
+             f'and no client has pulled it before. Each client pulls the image {rounds} times. The time includes making the extra copies.', '',
              '| image | nodes | payload Mbit/s | fraction of payload capacity | fraction of link rate | bytes per node, max/min | excess of the first node | CPU busy |',
              '|---|---|---|---|---|---|---|---|']
     more = ('--replicas', options.replicas, '--layer-mib', options.layer_mib, '--layers', layers, '--rounds', rounds)

@@ -1,7 +1,8 @@
 // hansa_sim runs a simulated workload for a range of seeds: on one node (the default), on a cluster (--cluster), on a
 // cluster whose responses are compared with a reference registry (--oracle), on a cluster that is checked for memory
-// growth (--memory), on a cluster with a number of replicas (--placement), or on stateless nodes with a bucket (--bucket). --list runs the seeds listed in a file such as
-// sim/regressions.txt. --scale measures a large cluster instead (workloads/scale_report.h).
+// growth (--memory), on a cluster with a number of replicas (--placement), or on stateless nodes with a bucket
+// (--bucket). --list runs the seeds listed in a file such as sim/regressions.txt. --scale measures a large cluster
+// instead (workloads/scale_report.h).
 //
 // For each failing seed it prints the violations and the command that reproduces them. It also minimises the first
 // failure, or every failure with --minimise. tools/seeds.py and tools/mutants.py parse the summary and the "seed N:"

@@ -287,7 +287,7 @@ TEST_F(SimClusterTest, LaggingMemberDoesNotServeLostWritesAfterEtcdRestore) {
   EXPECT_EQ(pull(1, "lost"), "not_found");
 }
 
-// The expiry of a liveness record does not write `head`, so it moves every view past a lost commit without revealing it.
+// The expiry of a liveness record does not write `head`, so it moves a view past a lost commit without revealing it.
 TEST_F(SimClusterTest, LeaseIsNotUsedPastALostCommit) {
   cluster.set_read_leases({.settings = {.span = 10s, .reads_to_register = 1}});
   start_all();

@@ -1,5 +1,5 @@
 // The client operations that test read leases. A lease makes a difference only in the moments around a write, and only
-// if its holder lags, so random reads and random faults would rarely find a mistake (P3).
+// if its reader lags, so random reads and random faults would rarely find a mistake (P3).
 #include <array>
 #include <chrono>
 

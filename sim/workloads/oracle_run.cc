@@ -20,7 +20,7 @@ io::Task<void> OracleRun::before_operation(std::size_t number) {
   if (restored_ && number == backup_at_) back_up();
   if (!restored_ || number != restore_at_) co_return;
   restore_etcd();
-  // A real restore takes longer than a lease lasts, and until then the lease's holder may answer from the lost history.
+  // A real restore takes longer than a lease lasts, and until then its reader may answer from the lost history.
   const io::Duration lease = cluster_.read_leases().settings.span;
   if (lease > io::Duration::zero()) static_cast<void>((co_await io::sleep_for(lease + lease / 10)).has_value());
 }

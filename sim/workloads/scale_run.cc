@@ -305,10 +305,10 @@ void ScaleRun::measure_balance() {
   std::map<std::string, std::string> zones;
   for (std::size_t i = 0; i < options_.nodes; ++i) zones[cluster_->id(i).value()] = zone_of_member(i);
   const auto is_in_place = [&](const oci::Digest& digest) {
-    const auto holders = holders_of(digest);
+    const auto stored_on = holders_of(digest);
     std::set<std::string> used;
-    for (const std::string& id : holders) used.insert(zones[id]);
-    return used.size() == scale_replicas && std::ranges::is_permutation(holders, placement.members_of(digest));
+    for (const std::string& id : stored_on) used.insert(zones[id]);
+    return used.size() == scale_replicas && std::ranges::is_permutation(stored_on, placement.members_of(digest));
   };
   if (!poll_until([&] { return std::ranges::all_of(digests, is_in_place); })) {
     figures_.violations.emplace_back("not every blob ends up on exactly its members, each in another zone");

@@ -1,5 +1,5 @@
 // TrafficMeter counts what one simulated node asks of its peers and of the metadata service, by wrapping its ports.
-// Bytes are those of verbs, arguments, results, keys and values. The bodies of peer calls and all framing are left out.
+// Bytes are those of verbs, arguments, results, keys and values. The bodies of peer calls and all framing are omitted.
 //
 // Thread safety: use it only from the world's thread. It must outlive the node.
 #pragma once

@@ -1,7 +1,7 @@
 // RecordReader reads the records that authenticate a request, so that an acknowledged revocation holds on every node.
 //
-// It reads behind a barrier or under a read lease. If the metadata store is unreachable it asks the peers (verb account.get), and if none of
-// them can answer it uses the local view for a limited time. Such a view never proves that a record is absent,
+// It reads behind a barrier or under a lease. If the metadata store is unreachable it asks the peers (account.get). If
+// none of them can answer it uses the local view for a limited time. Such a view never proves that a record is absent,
 // and never brings back a record that a peer has reported as deleted.
 //
 // Thread safety: all methods may be called concurrently. The ports must outlive the reader.

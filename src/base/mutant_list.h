@@ -115,10 +115,10 @@ HANSA_MUTANT(object_reference_unguarded, "sim --bucket", 1000,
              "P1, P5: An upload relies on an existing object record without guarding it, so the sweeper can remove "
              "the object of a blob that was just acknowledged.")
 HANSA_MUTANT(writer_skips_readers, "sim --cluster", 1000,
-             "P3: A write is acknowledged before the holders of read leases have applied it, so one of them still "
+             "P3: A write is acknowledged before the nodes with read leases have applied it, so one of them still "
              "answers with the old tag.")
 HANSA_MUTANT(reader_skips_stability, "sim --cluster", 1000,
-             "P3: A member answers with a change that another lease holder has not applied, so a client sees the new "
+             "P3: A member answers with a change that another leased reader has not applied, so a client sees the new "
              "tag and then the old one.")
 HANSA_MUTANT(lease_without_margin, "sim --cluster", 1000,
              "P3: A writer waits for a silent reader for less than the lease lasts, so that reader answers from a "

@@ -1,5 +1,5 @@
 // Appends a stream to a staged blob, and receives the next bytes while the previous ones are hashed and written
-// (ADR 48). The buffer is a ring of two pieces, so the pipeline needs no other memory, and a slow disk slows the sender.
+// (ADR 48). The buffer is a ring of two pieces, so no other memory is needed, and a slow disk slows the sender.
 #pragma once
 
 #include <cstddef>

@@ -292,6 +292,14 @@ CLI::App* add_serve_command(CLI::App& app, std::string& file, std::string& join,
   return command;
 }
 
+CLI::App* add_scrub_command(CLI::App& app, std::string& file, std::uint64_t& rate) {
+  auto* command = app.add_subcommand("scrub", "Verify all stored blobs against their digests")->footer(scrub_help);
+  command->add_option("CONFIG", file, "Configuration file of the registry");
+  command->add_option("--rate", rate, "Maximum read rate in MiB per second (default 0: unlimited)")
+      ->check(CLI::Range(std::uint64_t{0}, max_scrub_rate));
+  return command;
+}
+
 // Returns the exit code if the arguments are wrong or ask for help.
 std::optional<int> parse_arguments(CLI::App& app, int argc, char** argv) {
   try {
@@ -339,12 +347,8 @@ int run_command_line(int argc, char** argv) {
   verify_command->add_option("CONFIG", file, "Configuration file")->required();
   auto* schema_command =
       app.add_subcommand("schema", "Print the JSON schema of the configuration")->footer(schema_help);
-  auto* scrub_command =
-      app.add_subcommand("scrub", "Verify all stored blobs against their digests")->footer(scrub_help);
-  scrub_command->add_option("CONFIG", file, "Configuration file of the registry");
   std::uint64_t scrub_rate = 0;
-  scrub_command->add_option("--rate", scrub_rate, "Maximum read rate in MiB per second (default 0: unlimited)")
-      ->check(CLI::Range(std::uint64_t{0}, max_scrub_rate));
+  auto* scrub_command = add_scrub_command(app, file, scrub_rate);
   add_healthcheck_command(app, healthcheck);
   add_gc_command(app, gc);
   add_sync_command(app, sync);

@@ -1,9 +1,9 @@
 // ConsistentReader provides the catalog snapshots from which requests are answered.
 //
 // A snapshot is normally taken after a barrier or under a read lease, so it contains every commit that was acknowledged
-// before the request arrived (H9). While the metadata store is unreachable, a cluster member may read its local view instead, for a
-// limited time (P6, H10). Such a stale view may be used to serve an object, but never to report that an object does not
-// exist. See docs/design/metadata.md.
+// before the request arrived (H9). While the metadata store is unreachable, a cluster member may read its local
+// view instead, for a limited time (P6, H10). Such a stale view may be used to serve an object, but never to report
+// that an object does not exist. See docs/design/metadata.md.
 //
 // Thread safety: all methods may be called concurrently. The catalog must outlive the reader.
 #pragma once

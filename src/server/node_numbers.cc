@@ -18,6 +18,17 @@ metrics::ReadLeaseNumbers read_lease_numbers(const read_lease::Statistics& lease
           .revocations = leases.revocations};
 }
 
+metrics::PlacementNumbers placement_numbers(const node::Status& status, const node::HealthSummary& summary) {
+  return {.replicas = summary.replicas,
+          .unavailable_blobs = summary.unavailable_blobs,
+          .assigned_bytes = summary.assigned_bytes,
+          .surplus_bytes = status.repair.surplus_bytes,
+          .dropped_bytes = status.repair.dropped_bytes,
+          .remote_bytes = status.remote_bytes,
+          .extra_copy_bytes = status.extra_copy_bytes,
+          .full = status.repair.full};
+}
+
 }  // namespace
 
 metrics::NodeNumbers node_numbers(node::Node& node) {
@@ -81,14 +92,7 @@ metrics::NodeNumbers node_numbers(node::Node& node) {
   out.degraded = summary.health != Health::healthy;
   out.down = summary.health == Health::down;
   out.under_replicated_blobs = summary.under_replicated_blobs;
-  out.placement = {.replicas = summary.replicas,
-                   .unavailable_blobs = summary.unavailable_blobs,
-                   .assigned_bytes = summary.assigned_bytes,
-                   .surplus_bytes = status.repair.surplus_bytes,
-                   .dropped_bytes = status.repair.dropped_bytes,
-                   .remote_bytes = status.remote_bytes,
-                   .extra_copy_bytes = status.extra_copy_bytes,
-                   .full = status.repair.full};
+  out.placement = placement_numbers(status, summary);
   return out;
 }
 

@@ -21,7 +21,7 @@ def blob_path(repository, blob):
 
 @pytest.mark.slow
 class TwoOfFour(ct.SharedCluster):
-    """The first node redirects. The last one serves all requests itself, and has little room for extra copies."""
+    """The first node redirects. The last one serves all requests itself, and has little space for extra copies."""
     kind = rt.ReplicaCluster
     options = {'own': [{}, {}, {}, {'route': 'proxy', 'extraCopies': {'size': '5MiB', 'idleTime': '4s'}}],
                'extra': {'cluster': {'replicas': 2}, 'extensions': {'search': {'enable': True}}}}

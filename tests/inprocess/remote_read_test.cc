@@ -17,7 +17,7 @@ class RemoteRead : public ::testing::Test {
     fixture.set_layout(ids, 2, 2);
     fixture.settle();
     content = push_elsewhere(remote_layer_size);
-    holders = placed(content);
+    stored_on = placed(content);
     wanted = digest(content);
   }
   std::vector<std::string> placed(const std::string& blob) {
@@ -65,7 +65,7 @@ class RemoteRead : public ::testing::Test {
   Member& entry = fixture["n1"];
   char variant = 0;
   std::string content;
-  std::vector<std::string> holders;
+  std::vector<std::string> stored_on;
   oci::Digest wanted;
 };
 
@@ -104,10 +104,10 @@ TEST_F(RemoteRead, RangeTransfersOnlyItsBytesAndFurtherRangesWork) {
 
 TEST_F(RemoteRead, StreamContinuesFromAnotherReplicaWhenItsSourceStops) {
   restart_with({.max_bytes = 0});
-  const int before = fixture[holders[0]].asked["blob.get"];
+  const int before = fixture[stored_on[0]].asked["blob.get"];
   const auto reader = open(0, remote_layer_size);
   EXPECT_EQ(read(*reader, 0, 1000), content.substr(0, 1000));
-  fixture.stop(holders[fixture[holders[0]].asked["blob.get"] > before ? 0 : 1], false);
+  fixture.stop(stored_on[fixture[stored_on[0]].asked["blob.get"] > before ? 0 : 1], false);
   EXPECT_TRUE(read(*reader, 1000, remote_layer_size) == content.substr(1000));
 }
 
@@ -118,13 +118,13 @@ TEST_F(RemoteRead, PusherIsToldOnlyOfReplicasAndMovesNoData) {
   EXPECT_EQ(entry.remote->received_bytes(), 0U);
   EXPECT_FALSE(entry.has_file(wanted));
   EXPECT_TRUE(entry.pull_blob("team/app", wanted) == content);
-  for (const std::string& id : holders) fixture.stop(id);
+  for (const std::string& id : stored_on) fixture.stop(id);
   EXPECT_TRUE(entry.pull_blob("team/app", wanted) == content) << "from the extra copy";
   EXPECT_FALSE(head());
 }
 
 TEST_F(RemoteRead, BlobWithoutLiveReplicaIsUnavailableAndNotMissing) {
-  for (const std::string& id : holders) fixture.stop(id);
+  for (const std::string& id : stored_on) fixture.stop(id);
   EXPECT_EQ(entry.pull_blob("team/app", wanted), to_string(ErrorCode::unavailable));
 }
 
@@ -142,7 +142,7 @@ TEST_F(RemoteRead, RedirectsGoToReplicasUntilTheBlobIsHot) {
     }
     return servers;
   };
-  const std::set<std::string> replicas(holders.begin(), holders.end());
+  const std::set<std::string> replicas(stored_on.begin(), stored_on.end());
   EXPECT_TRUE(std::ranges::includes(replicas, servers_of(3)));
   EXPECT_EQ(servers_of(30).size(), ids.size());
   fixture.shared.world.run_for(cluster::demand_half_life * 6);

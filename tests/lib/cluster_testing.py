@@ -232,12 +232,12 @@ class TestCluster:
 
     def lease_holders(self):
         """Sends a read to each node, and returns how many of them hold a read lease."""
-        holders = 0
+        leases = 0
         for client in self.clients():
             with contextlib.closing(client):
                 client.request('GET', '/v2/lease/probe/tags/list')
-                holders += int(client.metrics()['hansa_read_lease_held'])
-        return holders
+                leases += int(client.metrics()['hansa_read_lease_held'])
+        return leases
 
     def wait_leases(self, seconds=120):
         self.wait(lambda: self.lease_holders() == len(self.nodes), seconds, 'every node holds a read lease')

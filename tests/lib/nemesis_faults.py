@@ -68,7 +68,7 @@ class Nemesis:
     def __init__(self, cluster, rng):
         self.cluster, self.rng, self.pushers, self.done = cluster, rng, [], {}
         self.leased_reads = {}  # by process, because a restart resets the counter
-        self.holders = []  # for each fault, the number of nodes that held a read lease when it began
+        self.leases = []  # for each fault, the number of nodes that held a read lease when it began
         self.kinds = {
             'kill -9 of a node': self.kill, 'kill -9 of a node and its etcd': self.kill_all,
             'kill -9 of the etcd leader': self.kill_leader, 'SIGSTOP of a node': self.pause,
@@ -88,14 +88,14 @@ class Nemesis:
         return faults
 
     def await_leases(self):
-        """Gives the nodes time to take read leases again, so that the next fault hits the holder of one."""
+        """Gives the nodes time to take read leases again, so that the next fault hits a node that has one."""
         def all_hold_one():
             try:
-                self.holders[-1] = self.cluster.lease_holders()
+                self.leases[-1] = self.cluster.lease_holders()
             except ct.NO_ANSWER:
                 return False
-            return self.holders[-1] == len(self.cluster.nodes)
-        self.holders.append(0)
+            return self.leases[-1] == len(self.cluster.nodes)
+        self.leases.append(0)
         ct.tool.wait_until(all_hold_one, LEASE_SECONDS, 0.1)
         self.count_leased_reads()
 

@@ -60,7 +60,7 @@ def summarize(report, pushers, verdict, nemesis, seconds):
     return {
         'seconds': round(seconds, 1), 'faults': dict(sorted(schedule.items())), 'fault_count': sum(schedule.values()),
         'writes': report.acknowledged, 'refused': report.refused, 'unknown': report.unknown, 'reads': report.reads,
-        'leased_reads': sum(nemesis.leased_reads.values()), 'lease_holders_at_faults': nemesis.holders,
+        'leased_reads': sum(nemesis.leased_reads.values()), 'lease_holders_at_faults': nemesis.leases,
         'stale_reads': report.stale, 'images': sum(len(p.done) for p in pushers),
         'pushes_refused': sum(p.refused for p in pushers), 'lost': report.lost, 'failures': report.failures,
         'illegal': sorted(report.illegal), 'resume_p99_seconds': round(report.resume_p99(), 2),
@@ -89,8 +89,8 @@ def run_in_client_namespace(directory):
         nemesis.wait_fully_replicated()
         pushes.check_all(unittest.TestCase(), cluster, pushers, 'at the end')
         verdict = porcupine.check(workload.journal.histories)
-        if sum(map(bool, nemesis.holders)) * 2 < FAULTS:
-            report.failures.append(f'most faults began without a read lease: {nemesis.holders}')
+        if sum(map(bool, nemesis.leases)) * 2 < FAULTS:
+            report.failures.append(f'most faults began without a read lease: {nemesis.leases}')
         results = summarize(report, pushers, verdict, nemesis, time.monotonic() - began)
         good = not (report.illegal or report.lost or report.failures)
         agrees = verdict is None or not (verdict.illegal or verdict.undecided)

@@ -9,7 +9,7 @@
 
 namespace hansa::catalog {
 
-// From this format on, every member waits for the holders of read leases and honours the placement of replicas.
+// From this format on, every member waits for the nodes with read leases and honours the placement of replicas.
 inline constexpr std::uint32_t scale_out_format = 2;
 // The newest format that this version supports.
 inline constexpr std::uint32_t newest_format = scale_out_format;

@@ -92,8 +92,8 @@ Result<StatsRecord> decode_stats(std::string_view value);
 bool counts_for_pushes(std::string_view id, const NodeRecord& node, const ClusterLayout& layout);
 
 // Returns true if the layout and the watermark guarantee that `digest` is on the node's disk. `since` is the result of
-// Snapshot::referenced_since(). If it is 0, the digest is unreferenced and no watermark covers it. For many digests, use
-// Placement::holding() instead.
+// Snapshot::referenced_since(). If it is 0, the digest is unreferenced and no watermark covers it. For many digests,
+// use Placement::holding() instead.
 bool watermark_covers(std::string_view id, const NodeRecord& node, const ReplicationWatermark& watermark,
                       const ClusterLayout& layout, const oci::Digest& digest, Revision since);
 

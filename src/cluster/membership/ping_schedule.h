@@ -34,7 +34,7 @@ struct PingCandidate {
 // Returns the members to ping. `peers` counts all other members, and `candidates` are those with no ping in flight.
 std::vector<io::NodeId> choose_pings(std::vector<PingCandidate> candidates, std::size_t peers);
 
-// Returns the most rounds that a member is left out between two pings, which is 0 in a small cluster.
+// Returns the most rounds that a member is omitted between two pings, which is 0 in a small cluster.
 std::uint64_t max_skipped_rounds(std::size_t peers);
 
 }  // namespace hansa::cluster

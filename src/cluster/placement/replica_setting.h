@@ -1,6 +1,6 @@
 // ReplicaSetting changes the number of replicas in the layout, for the operator's command and for the configuration.
 //
-// The layout has the value in effect. While all members publish the same cluster.replicas, the layout follows it and the
+// The layout has the value in effect. If all members publish the same cluster.replicas, the layout follows it and the
 // command is refused. Otherwise the layout keeps its value until the command changes it, so a file that is rolled out
 // or edited by mistake on some members moves no data (ADR 51).
 //

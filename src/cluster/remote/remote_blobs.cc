@@ -14,7 +14,7 @@ namespace {
 constexpr io::Duration copy_maintenance_interval = std::chrono::seconds(1);
 // ReplicaReader has shorter timeouts for each member, and needs time to try several.
 constexpr io::Duration fill_stall_timeout = std::chrono::seconds(30);
-// This much of a copy is verified before it is used, so that damage at its start leads to a replica instead of an error.
+// This much of a copy is verified before it is used, so that damage at its start leads to a replica, not an error.
 constexpr std::uint64_t verified_copy_prefix = 1 * MiB;
 
 }  // namespace

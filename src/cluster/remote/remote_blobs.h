@@ -1,7 +1,7 @@
 // RemoteBlobs reads the blobs that the layout does not assign to this node. See docs/design/remote-reads.md.
 //
 // Such a blob never enters the blob store. If a caller reads all of it, it becomes an extra copy in a bounded cache,
-// from which concurrent and later callers are served. Ranges, and blobs for which the cache has no room, pass from a
+// from which concurrent and later callers are served. Ranges, and blobs for which the cache has no space, pass from a
 // replica to the caller through memory. An extra copy is not durable, gets no receipt and counts as no replica.
 //
 // Thread safety: call run() on the scope's executor. The other methods may be called from any executor. The ports must

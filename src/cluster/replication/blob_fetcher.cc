@@ -169,8 +169,8 @@ io::Task<Result<std::shared_ptr<blob::BlobReader>>> BlobFetcher::stream(oci::Dig
   co_return co_await pass_through_.stream(std::move(digest));
 }
 
-// Returns false if the blob needs a fetch of its own, which tries all peers and reports their errors. A client that asks
-// for the blob in the meantime does not wait for the batch, and fetches the few bytes again.
+// Returns false if the blob needs a fetch of its own, which tries all peers and reports their errors. A client that
+// asks for the blob in the meantime does not wait for the batch, and fetches the few bytes again.
 io::Task<Result<bool>> BlobFetcher::backfill_in_batch(oci::Digest digest) {
   const std::uint64_t size = known_size(ports_.catalog, digest);
   if (size == 0 || size > max_small_blob_size) co_return false;

@@ -24,7 +24,7 @@ Error blob_unavailable(const oci::Digest& digest, const std::string& failures);
 // Returns the error for a blob that does not fit on the local disk.
 Error no_space_for_blob(const oci::Digest& digest);
 
-// Reads a stored blob from `offset` on, for `length` bytes unless that is 0, and verifies it chunk by chunk. Holds `permit` until it is destroyed.
+// Reads and verifies `length` bytes (0: the rest) of a stored blob from `offset` on. Holds `permit` until destroyed.
 class StoredBlobSource final : public io::ByteSource {
  public:
   StoredBlobSource(std::shared_ptr<blob::BlobReader> reader, std::uint64_t offset,

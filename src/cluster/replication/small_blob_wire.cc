@@ -61,13 +61,13 @@ std::string encode_found(const std::vector<bool>& found) {
 Result<std::vector<SizedBlob>> decode_blob_list(std::string_view text) {
   HANSA_TRY(const auto list, array_in(text, "blobs"));
   std::vector<SizedBlob> blobs;
-  std::uint64_t room = max_batch_bytes;
+  std::uint64_t remaining = max_batch_bytes;
   for (const auto& entry : list) {
     if (!entry.is_object()) return malformed_batch();
     const auto name = text_in(entry, "digest");
     const auto size = number_in(entry, "size");
-    if (!name || !size || *size > room) return malformed_batch();
-    room -= *size;
+    if (!name || !size || *size > remaining) return malformed_batch();
+    remaining -= *size;
     HANSA_TRY(auto digest, oci::Digest::parse(*name));
     blobs.push_back({.digest = std::move(digest), .size = *size});
   }

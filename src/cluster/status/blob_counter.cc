@@ -13,7 +13,7 @@ constexpr std::size_t count_page_rows = 256;
 constexpr io::Duration min_count_pause = std::chrono::seconds(1);
 constexpr io::Duration max_count_pause = std::chrono::minutes(10);
 constexpr int count_pause_factor = 100;  // Counting takes about one per cent of the executor's time.
-// The shares are counted only this often while nobody asks for them.
+// The shares are counted only this often while no caller asks for them.
 constexpr io::Duration unrequested_count_pause = std::chrono::minutes(1);
 
 }  // namespace

@@ -76,8 +76,8 @@ enum class Health : std::uint8_t {
 Health health_of(const StatusInput& input);
 std::string_view to_string(Health health);
 
-// Returns how many referenced blobs lack a replica on some member of the layout. While such a
-// member is down, that is all that are assigned to it. Otherwise it is the most that one member lacks, which is a lower bound.
+// Returns how many referenced blobs lack a replica on some member of the layout. While such a member is down,
+// that is all that are assigned to it. Otherwise it is the most that one member lacks, which is a lower bound.
 std::uint64_t under_replicated_blobs(const StatusInput& input);
 
 // Returns how many referenced blobs are assigned only to members that are down.

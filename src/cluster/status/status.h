@@ -12,7 +12,7 @@
 //     id, name, url, peer, version, alive, in_layout
 //     role, state                "store"; "active" or "draining"
 //     zone, weight               as configured; the zone may be empty
-//     share                      {blobs, bytes} that the layout assigns to it; null with `replicas: all` or until counted
+//     share                      {blobs, bytes} that are assigned to it; null with `replicas: all` or until counted
 //     disk_full                  whether it takes no new replicas
 //     disk_total, disk_available, requests, uploads
 //                                as last published by the member
@@ -29,7 +29,7 @@
 //       surplus, surplus_bytes   the replicas that it still has to hand over or drop
 //       seconds_left             an estimate from the recent throughput; null if there is none
 //     may_stop, may_stop_reason  the reason is empty if the member may be stopped
-//   layout                       {number, members: [id], write_copies, revision, replicas}; replicas is a number or "all"
+//   layout                       {number, members: [id], write_copies, revision, replicas: a number or "all"}
 //   degraded[]                   one sentence for each problem
 //   drift[]                      {rule, groups: [[id]]}; the members of a group have the same value for that setting
 //   balancing[]                  one sentence for each group of clients that is not redirected to some members

@@ -1,6 +1,6 @@
 // ReplicatedDisks is the blob plane of a cluster on its own disks. It extends LocalDisk: a commit first replicates the
 // blob to a quorum, a read fetches missing or damaged data from a peer, and clients may be redirected to a less loaded
-// member. A blob that the layout assigns only to other members is read without being stored. See docs/design/replication.md.
+// member. A blob that is assigned only to other members is read without being stored. See docs/design/replication.md.
 //
 // Thread safety: as for BlobPlane. The dependencies must outlive the plane.
 #pragma once
