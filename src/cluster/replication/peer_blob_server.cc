@@ -46,6 +46,7 @@ PeerBlobServer::PeerBlobServer(const ReplicationPorts& ports, const ReplicationO
       in_flight_(in_flight),
       receives_("receiving blobs from peers", options.max_receives),
       serves_("serving blobs to peers", options.max_serves),
+      small_serves_("serving small parts to peers", options.max_serves),
       bulk_serves_("serving large blobs to backfilling peers", options.max_bulk_serves) {}
 
 void PeerBlobServer::serve(PeerDispatch& dispatch) {
@@ -103,9 +104,12 @@ io::Task<Result<io::PeerResponse>> PeerBlobServer::serve_partial(oci::Digest dig
   co_return io::PeerResponse{.result = std::move(result), .body = std::move(body)};
 }
 
-// Bulk transfers have their own limit, so that they never use capacity that clients are waiting for.
+// Bulk transfers have their own limit, so that they never use capacity that clients are waiting for. So do small
+// ones, because a large transfer that passes through a peer lasts as long as its slow client needs (T8).
 io::Task<Result<io::Semaphore::Permit>> PeerBlobServer::acquire_serve_permit(wire::GetOptions get, std::uint64_t size) {
-  if (!get.background || size < options_.large_blob_size) co_return co_await serves_.take(options_.peer_queue_timeout);
+  const std::uint64_t sent = get.length == 0 ? size : std::min(size, get.length);
+  if (sent < options_.large_blob_size) co_return co_await small_serves_.take(options_.peer_queue_timeout);
+  if (!get.background) co_return co_await serves_.take(options_.peer_queue_timeout);
   if (*active_relays_ > 0) {
     co_return make_error(ErrorCode::too_many, "this member is busy relaying an upload; try another member");
   }

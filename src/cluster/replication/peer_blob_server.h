@@ -49,6 +49,7 @@ class PeerBlobServer {
   const blob::InFlightFetches& in_flight_;
   io::Semaphore receives_;
   io::Semaphore serves_;
+  io::Semaphore small_serves_;
   io::Semaphore bulk_serves_;
   const std::shared_ptr<std::atomic<int>> active_relays_ = std::make_shared<std::atomic<int>>(0);
   std::atomic<std::uint64_t> served_whole_ = 0;
