@@ -82,7 +82,8 @@ bool is_any_down(const StatusInput& input) {
   return std::ranges::any_of(input.members, [](const auto& one) { return one.state.in_layout && !one.state.alive; });
 }
 
-// Returns a blob that `leaver` should have, and whose other live members all report that they lack it.
+// Returns a blob that `leaver` may have, and whose other live members all report that they lack it. A draining member
+// outside the layout is assigned nothing, but may still have any blob.
 std::optional<oci::Digest> find_sole_assigned_replica(const StatusInput& input, const MemberFigures& leaver,
                                                       const Serving& others) {
   std::optional<catalog::Placement> placement;
@@ -94,7 +95,8 @@ std::optional<oci::Digest> find_sole_assigned_replica(const StatusInput& input, 
       const auto has = [&](const MemberFigures* member) {
         return std::ranges::count(placed, id_of(*member)) > 0 && !(member->watermark && is_exception(*member, digest));
       };
-      if (has(&leaver) && std::ranges::none_of(others, has)) return digest;
+      const bool kept = !leaver.state.in_layout && !(leaver.watermark && is_exception(leaver, digest));
+      if ((kept || has(&leaver)) && std::ranges::none_of(others, has)) return digest;
     }
   }
   return std::nullopt;
@@ -120,7 +122,8 @@ MayStop check_shares_stay_available(const StatusInput& input, const MemberFigure
   }
   for (const MemberFigures* other : others) {
     if (is_full(input, *other)) continue;
-    return refuse("it may have the only replica of some blobs; wait until member " + id_of(*other) + " has its share");
+    return refuse("it may have the only replica of some blobs; wait until member " + id_of(*other) + " has its share" +
+                  (other->state.load.full ? ", for which its full disk needs more space" : ""));
   }
   if (const auto digest = find_sole_assigned_replica(input, leaver, others)) {
     return refuse("it may have the only replica of " + digest->text() + "; no other live member has that blob");
@@ -140,6 +143,29 @@ std::string content_problem(const StatusInput& input, const MemberFigures& membe
   if (member.watermark->exceptions.empty()) return {};
   return "lacks " + std::to_string(member.watermark->exceptions.size()) +
          " blobs that it has not been able to fetch from another member yet";
+}
+
+// Adds what waits for the operator under a number of replicas, although no count shows it.
+void add_stalled_repairs(const StatusInput& input, std::vector<std::string>& out) {
+  bool draining = false;
+  bool lacking = false;
+  for (const MemberFigures& member : input.members) {
+    const MemberState& state = member.state;
+    draining = draining || state.record.state == catalog::NodeState::draining;
+    if (!state.in_layout || !state.alive || state.load.full || !member.watermark) continue;
+    lacking = lacking || !member.watermark->exceptions.empty();
+  }
+  for (const MemberFigures& member : input.members) {
+    const MemberState& state = member.state;
+    if (draining && state.in_layout && state.load.full && state.load.missing > 0) {
+      out.push_back("a drain may not end until the full member " + id_of(member) + " has space for its share");
+    }
+    // unavailable_blobs() no longer counts the blobs of a member that has left the layout.
+    if (lacking && !state.in_layout && !state.alive) {
+      out.push_back("member " + id_of(member) + " may have the only replica of blobs that other members lack; " +
+                    "start it, and keep its disk");
+    }
+  }
 }
 
 // A stateless node stores nothing, so only the service matters.
@@ -251,6 +277,7 @@ std::vector<std::string> degraded(const StatusInput& input) {
     const std::string problem = content_problem(input, member);
     if (!problem.empty()) out.push_back("member " + id_of(member) + " " + problem);
   }
+  if (is_partial(input)) add_stalled_repairs(input, out);
   out.insert(out.end(), input.also_degraded.begin(), input.also_degraded.end());
   return out;
 }

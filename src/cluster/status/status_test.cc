@@ -132,6 +132,39 @@ TEST(ClusterHealth, NoMemberMayStopWhileAnotherLacksItsShare) {
   EXPECT_TRUE(contains(degraded(input).at(0), "member n5 is rebalancing"));
 }
 
+// Returns a cluster with two replicas whose layout no longer has n3. Both other members lack a blob.
+StatusInput cluster_that_lacks_a_blob_of_n3() {
+  StatusInput input = healthy_cluster(3);
+  input.layout.replicas = 2;
+  input.layout.members.pop_back();
+  input.members[2].state.in_layout = false;
+  input.members[0].watermark->exceptions = {digest("rare")};
+  input.members[1].watermark->exceptions = {digest("rare")};
+  return input;
+}
+
+TEST(ClusterHealth, DrainingMemberMayNotStopWhileTheWholePlacementLacksABlob) {
+  StatusInput input = cluster_that_lacks_a_blob_of_n3();
+  input.members[2].state.record.state = catalog::NodeState::draining;
+  EXPECT_TRUE(contains(may_stop("n3", input).reason, "only replica of " + digest("rare").text()));
+  input.members[1].watermark->exceptions.clear();
+  EXPECT_TRUE(may_stop("n3", input).may);
+}
+
+TEST(ClusterHealth, WarningAboutTheLastReplicaOutlastsTheRepairDelay) {
+  StatusInput input = cluster_that_lacks_a_blob_of_n3();
+  input.members[2].state.alive = false;
+  EXPECT_TRUE(contains(degraded(input).back(), "member n3 may have the only replica"));
+}
+
+TEST(ClusterHealth, DrainThatWaitsForAFullMemberIsReported) {
+  StatusInput input = cluster_that_lacks_a_blob_of_n3();
+  input.members[2].state.record.state = catalog::NodeState::draining;
+  input.members[1].state.load.full = true;
+  input.members[1].state.load.missing = 1;
+  EXPECT_TRUE(contains(degraded(input).back(), "until the full member n2 has space"));
+}
+
 TEST(ClusterHealth, ClusterIsDownIfOnlyOneOfItsZonesIsAlive) {
   StatusInput input = zoned_cluster();
   input.members[0].state.alive = input.members[1].state.alive = input.members[2].state.alive = false;
