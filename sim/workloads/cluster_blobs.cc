@@ -3,6 +3,7 @@
 //
 // A "not found" response is not recorded. It is also correct for a blob that was garbage-collected, and a client with
 // push permission gets it for a blob whose bytes are temporarily unavailable, so that it uploads them again.
+#include "io/scope.h"
 #include "sim/workloads/cluster_clients.h"
 
 namespace hansa::sim {
@@ -33,20 +34,31 @@ History& ClusterClients::blob_history(const oci::RepositoryName& repository, con
 io::Task<void> ClusterClients::loose_blob_operation(Client& client) {
   const auto repository = loose_blob_repositories()[client.random.below(loose_blob_repositories().size())];
   const std::string content = content_of(client.random.below(loose_blob_count));
-  switch (client.random.below(5)) {
+  switch (client.random.below(6)) {
     case 0:
-    case 1: co_await add_loose_blob(client, repository, content, false); break;
-    case 2: co_await add_loose_blob(client, repository, content, true); break;
+    case 1: co_await add_loose_blob(client, draw_member(client), repository, content, false); break;
+    case 2: co_await add_loose_blob(client, draw_member(client), repository, content, true); break;
     case 3: co_await delete_blob(client, repository, sha256(content)); break;
+    case 4: co_await add_loose_blobs_together(client); break;
     default: co_await head_loose_blob(client, draw_member(client), repository, sha256(content)); break;
   }
 }
 
-io::Task<void> ClusterClients::add_loose_blob(Client& client, oci::RepositoryName repository, std::string content,
-                                              bool by_mount) {
+io::Task<void> ClusterClients::add_loose_blobs_together(Client& client) {
+  const std::size_t member = draw_member(client);
+  io::TaskScope scope((co_await io::current_context()).executor());
+  for (const auto& repository : loose_blob_repositories()) {
+    for (std::size_t i = 0; i < loose_blob_count; ++i) {
+      scope.spawn("push", add_loose_blob(client, member, repository, content_of(i), false));
+    }
+  }
+  co_await scope.join();
+}
+
+io::Task<void> ClusterClients::add_loose_blob(Client& client, std::size_t member, oci::RepositoryName repository,
+                                              std::string content, bool by_mount) {
   const auto credentials = access(client);
   const auto digest = sha256(content);
-  const std::size_t member = draw_member(client);
   const auto began = world_.now();
   Answer<bool> answer;
   if (by_mount) {

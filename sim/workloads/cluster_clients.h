@@ -87,7 +87,10 @@ class ClusterClients {
 
   // cluster_blobs.cc
   io::Task<void> loose_blob_operation(Client& client);
-  io::Task<void> add_loose_blob(Client& client, oci::RepositoryName repository, std::string content, bool by_mount);
+  io::Task<void> add_loose_blob(Client& client, std::size_t member, oci::RepositoryName repository, std::string content,
+                                bool by_mount);
+  // Pushes all loose blobs through one member at once, so that they share requests and transactions.
+  io::Task<void> add_loose_blobs_together(Client& client);
   io::Task<void> delete_blob(Client& client, oci::RepositoryName repository, oci::Digest digest);
   io::Task<void> head_loose_blob(Client& client, std::size_t member, oci::RepositoryName repository,
                                  oci::Digest digest);
