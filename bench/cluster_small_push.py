@@ -117,15 +117,16 @@ class HansaCluster:
 
     def costs(self):
         """Returns the totals so far."""
+        proposals = self.cluster.etcd_metric(self.cluster.nodes[0], 'etcd_server_proposals_committed_total')
         return {'hansa_cpu_ms': cpu_seconds(self.pids) * 1e3, 'etcd_cpu_ms': cpu_seconds(self.etcd_pids) * 1e3,
-                'etcd_proposals': self.cluster.etcd_metric(self.cluster.nodes[0], 'etcd_server_proposals_committed_total')}
+                'etcd_proposals': proposals}
 
 
 def zot_cluster(directory):
     ports = [ht.free_port() for _ in range(NODES)]
     members = {'members': [f'127.0.0.1:{port}' for port in ports], 'hashKey': 'sixteen letters.'}
-    return [ht.Server(directory / str(port), port=port, config={**QUIET, 'cluster': members}, program=os.environ['ZOT_BIN'])
-            for port in ports]
+    config = {**QUIET, 'cluster': members}
+    return [ht.Server(directory / str(port), port=port, config=config, program=os.environ['ZOT_BIN']) for port in ports]
 
 
 def start(stack, directory, baseline):
@@ -145,7 +146,8 @@ def one_round(system, images, earlier):
     seconds = push_all(system.ports, images)
     pushed = time.monotonic()
     system.wait_replicated(CLIENTS * (earlier + images) * BLOBS)
-    rates = {'images_per_second': count / seconds, 'replicated_per_second': count / (seconds + time.monotonic() - pushed)}
+    rates = {'images_per_second': count / seconds,
+             'replicated_per_second': count / (seconds + time.monotonic() - pushed)}
     return rates | {name: (total - before[name]) / count for name, total in system.costs().items()}
 
 
@@ -169,8 +171,11 @@ def table(results):
     titles = {'cluster': 'three nodes', 'baseline': f'three nodes at {results["baseline_name"]}', 'single': 'one node',
               'zot': 'three nodes of zot (one copy, no fsync)'}
     columns = ('images_per_second', 'replicated_per_second', 'hansa_cpu_ms', 'etcd_cpu_ms', 'etcd_proposals')
-    rows = ''.join(f'| {title} | ' + ' | '.join(f'{systems[name][key]:.1f}' if key in systems[name] else '-' for key in columns)
-                   + ' |\n' for name, title in titles.items() if name in systems)
+
+    def cells(system):
+        return ' | '.join(f'{system[key]:.1f}' if key in system else '-' for key in columns)
+
+    rows = ''.join(f'| {title} | {cells(systems[name])} |\n' for name, title in titles.items() if name in systems)
     text = f'''{HEADING}
 
 In `./dev bench cluster-small-push`, {CLIENTS} clients push images of {LAYERS} layers of {LAYER_BYTES // 1024} KiB, blob by blob, through all nodes.
@@ -189,7 +194,8 @@ The nodes, three etcd {results['etcd']} servers and the clients share one machin
 def overview(systems):
     rates = {name: system['images_per_second'] for name, system in systems.items()}
     compared = {'single': 'one Hansa node', 'zot': 'zot, 3 nodes, one copy, no fsync'}
-    return [summary.Row(f'Push small images to a cluster, {CLIENTS} clients', 'images/s', rates['cluster'], title, rates[name])
+    case = f'Push small images to a cluster, {CLIENTS} clients'
+    return [summary.Row(case, 'images/s', rates['cluster'], title, rates[name])
             for name, title in compared.items() if name in rates]
 
 
