@@ -74,9 +74,10 @@ class Zones(ct.TestCase):
         image = ct.Node(lost[0].url, 60.0).push_image('app', 'last', layer_size=300_000)
         for node in lost:
             self.nodes.kill(node.number, etcd=True)
-        # An election may be running, during which the answer is the same but is marked as possibly stale.
         clients = [ct.Node(node.url, 60.0) for node in (survivor, *others)]
-        self.assertEqual(clients[0].tag('app', 'last')[0], image[0])
+        # While etcd elects a leader, a node may answer from a view that lacks the last push.
+        self.nodes.wait(lambda: all(client.tag('app', 'last') == (image[0], False) for client in clients), rt.SECONDS,
+                        'every survivor resolves the tag')
         self.assertLessEqual(set(self.digests), set().union(*map(rt.stored, self.nodes.nodes[2:])))
         for number, digest in enumerate(image[1] + self.digests[:50]):
             clients[number % len(clients)].blob('app', digest)
