@@ -16,7 +16,8 @@
 
 namespace hansa::cluster {
 
-inline constexpr std::size_t max_confirmed_blobs = 128;  // Per request.
+// Per request. The answer takes up to 220 bytes for each, and a peer's result may have only 10 KiB (peer/serve.cc).
+inline constexpr std::size_t max_confirmed_blobs = 32;
 
 class ReplicaConfirmer {
  public:

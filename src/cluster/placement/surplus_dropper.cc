@@ -10,7 +10,7 @@ namespace hansa::cluster {
 namespace {
 
 constexpr io::Duration drop_round_interval = std::chrono::seconds(1);
-constexpr std::size_t drop_batches_per_round = 8;
+constexpr std::size_t drop_batches_per_round = 32;
 constexpr std::size_t drop_listing_page = 500;
 // The least time between two listings of the disk under one layout.
 constexpr io::Duration relisting_interval = std::chrono::minutes(1);
