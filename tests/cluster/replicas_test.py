@@ -148,6 +148,7 @@ class Changes(ct.TestCase):
         cluster.configure(first, {'replicas': 4})
         status = cluster.wait_status(lambda status: status['drift'], 'the files differ')
         self.assertEqual((status['drift'][0]['rule'], status['layout']['replicas']), ('cluster.replicas', 3))
+        self.assertIn('has cluster.replicas: 4 in its configuration', bk.refusal('cluster', 'replicas', '2', first.config))
         for node in cluster.nodes[1:]:
             cluster.configure(node, {'replicas': 4})
         cluster.wait_status(lambda status: any('should have 4 replicas' in line for line in status['degraded']), 'the reason')

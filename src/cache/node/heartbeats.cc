@@ -25,7 +25,8 @@ io::Task<Result<SiteView>> Heartbeats::exchange() {
   request.headers.add(std::string(report_header), encode(report));
   HANSA_CO_TRY(auto response, co_await ports_.client.send(report.url, std::move(request), heartbeat_attempt_timeout));
   if (response.status != 200) {
-    co_return make_error(ErrorCode::unavailable, "the store node answered with " + std::to_string(response.status));
+    co_return make_error(ErrorCode::unavailable, "the store node answered with " + std::to_string(response.status) +
+                                                     "; check that the join URL has the registry's client port");
   }
   HANSA_CO_TRY(const std::string text, co_await io::read_to_end(std::move(response.body), max_view_bytes));
   co_return decode_site_view(text);

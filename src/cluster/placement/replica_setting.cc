@@ -13,6 +13,11 @@ namespace {
 
 constexpr io::Duration replica_setting_interval = std::chrono::seconds(2);
 
+std::optional<std::uint64_t> own_replicas(const catalog::Member& node) {
+  const auto setting = node.record.settings.find(std::string(replicas_rule));
+  return setting == node.record.settings.end() ? std::nullopt : parse_replicas(setting->second);
+}
+
 // Returns the configured number if the layout has another.
 Result<std::optional<std::uint64_t>> pending_replicas(catalog::Snapshot& view) {
   HANSA_TRY(const auto nodes, view.nodes());
@@ -35,6 +40,13 @@ Result<catalog::Plan> plan_commanded_replicas(const catalog::Planning& planning,
     return make_error(ErrorCode::precondition, "all members have cluster.replicas: " + replicas_text(*configured) +
                                                    " in their configuration; change it there, or remove it");
   }
+  // The files would otherwise undo the command as soon as the members without the key have left.
+  for (const catalog::Member& node : nodes) {
+    const auto own = node.record.state == catalog::NodeState::gone ? std::nullopt : own_replicas(node);
+    if (!own || *own == replicas) continue;
+    return make_error(ErrorCode::precondition, "member " + node.id + " has cluster.replicas: " + replicas_text(*own) +
+                                                   " in its configuration; change it there, or remove it");
+  }
   return catalog::plan_set_replicas(planning, replicas);
 }
 
@@ -44,8 +56,7 @@ std::optional<std::uint64_t> configured_replicas(const std::vector<catalog::Memb
   std::optional<std::uint64_t> agreed;
   for (const catalog::Member& node : nodes) {
     if (node.record.state == catalog::NodeState::gone) continue;
-    const auto setting = node.record.settings.find(std::string(replicas_rule));
-    const auto own = setting == node.record.settings.end() ? std::nullopt : parse_replicas(setting->second);
+    const auto own = own_replicas(node);
     if (!own || (agreed && agreed != own)) return std::nullopt;
     agreed = own;
   }

@@ -39,11 +39,13 @@ BlobCount BlobCounter::count() {
 io::Task<Result<void>> BlobCounter::recount() {
   const std::set<std::string> down = down_();
   const bool due = requested_ || !counted_at_ || clock_.monotonic() - *counted_at_ >= unrequested_count_pause;
-  if (!due && down.empty() && counted_down_.empty()) co_return Result<void>{};
   catalog::Revision revision = 0;
   std::shared_ptr<const catalog::Placement> placement;
   {
     HANSA_CO_TRY(auto view, catalog_.snapshot());
+    // The shares of an earlier layout would be wrong, and not merely late.
+    HANSA_CO_TRY(const catalog::Revision layout, view.mod_of(catalog::keys::layout));
+    if (!due && layout <= counted_revision_ && down.empty() && counted_down_.empty()) co_return Result<void>{};
     revision = view.revision();
     HANSA_CO_TRY(placement, placements_.of(view));
   }
