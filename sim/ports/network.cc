@@ -13,6 +13,8 @@ struct BodyInTransit {
 namespace {
 
 constexpr io::Duration poll_interval = std::chrono::milliseconds(1);
+// The real transport sends a result in a header, and refuses a larger one (peer/serve.cc).
+constexpr std::size_t max_result_bytes = 32 * 1024 / 3;
 
 }  // namespace
 
@@ -137,6 +139,7 @@ io::Task<void> SimPeer::answer(SimPeer* self, io::NodeId from, io::PeerRequest r
   SimNetwork& network = self->network_;
   Result<io::PeerResponse> response = make_error(ErrorCode::unavailable, "the peer does not serve yet");
   if (self->handler_) response = co_await self->handler_(from, std::move(request));
+  HANSA_ASSERT(!response || response->result.size() <= max_result_bytes, "a peer result exceeds the limit of a header");
   if (response && response->body) {
     response->body =
         self->open_body(std::make_shared<BodyInTransit>(BodyInTransit{.body = std::move(response->body)}), from);
