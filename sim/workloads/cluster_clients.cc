@@ -167,10 +167,11 @@ io::Task<Answer<registry::ManifestPushed>> ClusterClients::put_manifest(Client& 
 
 io::Task<Answer<registry::ManifestPushed>> ClusterClients::put_tag(Client& client, oci::RepositoryName repository,
                                                                    std::string tag, Image image,
-                                                                   std::optional<std::string> expected) {
+                                                                   std::optional<std::string> expected,
+                                                                   std::optional<std::size_t> through) {
   const bool is_new = images_.insert_or_assign(image.digest, image).second;
   if (!is_new && !image.children.empty()) repeated_indexes_.insert(image.digest);
-  const std::size_t member = draw_member(client);
+  const std::size_t member = through ? *through : draw_member(client);
   const auto began = world_.now();
   auto answer = co_await put_manifest(client, member, repository, image, *oci::Tag::parse(tag), expected);
   auto& history = tag_history(repository, tag);

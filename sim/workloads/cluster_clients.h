@@ -64,7 +64,8 @@ class ClusterClients {
                                                           oci::Reference reference,
                                                           std::optional<std::string> expected = {});
   io::Task<Answer<registry::ManifestPushed>> put_tag(Client& client, oci::RepositoryName repository, std::string tag,
-                                                     Image image, std::optional<std::string> expected = {});
+                                                     Image image, std::optional<std::string> expected = {},
+                                                     std::optional<std::size_t> through = {});
   io::Task<void> retag(Client& client);
   io::Task<void> pull(Client& client);
   io::Task<void> delete_tag(Client& client);
@@ -116,6 +117,7 @@ class ClusterClients {
                                                              std::string tag, Image image, bool cut_off);
   io::Task<void> watch_tag(Client& client, std::size_t reader, oci::RepositoryName repository, std::string tag,
                            Image image);
+  std::size_t draw_other_member(Client& client, std::size_t member);  // Returns `member` if it is the only one.
   void cut_off_reader(Client& client, std::size_t reader);
   io::Task<void> ask_for_lease(Client& client, std::size_t member);
   io::Task<void> check_leases_resume(Client& client);

@@ -1,6 +1,5 @@
 // The client operations that test read leases. A lease makes a difference only in the moments around a write, and only
 // if its reader lags, so random reads and random faults would rarely find a mistake (P3).
-#include <array>
 #include <chrono>
 
 #include "io/wait.h"
@@ -17,12 +16,15 @@ io::Task<void> ClusterClients::ask_for_lease(Client& client, std::size_t member)
 }
 
 // A member registers only while it reaches all others, and a write often fails during random faults. So the members
-// take their leases first, and half of the runs begin with a write whose only fault is a reader that is cut off.
+// take their leases first, and most runs begin with a write whose only fault is a reader that is cut off.
 io::Task<void> ClusterClients::begin_with_leases(Client& client) {
-  constexpr io::Duration time_to_register = std::chrono::milliseconds(150);
+  constexpr int max_rounds = 5;
   if (members_.read_leases().settings.span == io::Duration::zero()) co_return;
-  for (std::size_t member = 0; member < members_.size(); ++member) co_await ask_for_lease(client, member);
-  if (!co_await io::sleep_for(time_to_register) || client.random.one_in(2)) co_return;
+  for (int round = 0; round < max_rounds && members_.leased_reads() < members_.size(); ++round) {
+    for (std::size_t member = 0; member < members_.size(); ++member) co_await ask_for_lease(client, member);
+    if (!co_await io::sleep_for(std::chrono::milliseconds(100))) co_return;
+  }
+  if (client.random.one_in(3)) co_return;
   const Image image = draw_image(client.random);
   const auto repository = draw_repository(client);
   for (const auto& [digest, content] : image.blobs) {
@@ -41,7 +43,7 @@ io::Task<Answer<registry::ManifestPushed>> ClusterClients::put_watched_tag(Clien
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
   scope.spawn("watch a tag", watch_tag(client, reader, repository, tag, image));
-  auto answer = co_await put_tag(client, repository, tag, image);
+  auto answer = co_await put_tag(client, repository, tag, image, std::nullopt, draw_other_member(client, reader));
   if (succeeded(answer)) co_await read_tag(client, reader, repository, tag);
   co_await scope.join();
   co_return answer;
@@ -51,17 +53,29 @@ io::Task<Answer<registry::ManifestPushed>> ClusterClients::put_watched_tag(Clien
 // it changes nothing, and so does the refusal of a conditional one.
 io::Task<void> ClusterClients::watch_tag(Client& client, std::size_t reader, oci::RepositoryName repository,
                                          std::string tag, Image image) {
-  constexpr std::array<std::uint64_t, 2> longest_delays_us = {20'000, 200'000};  // Around the commit, and after it.
-  for (const std::uint64_t longest : longest_delays_us) {
-    if (!co_await io::sleep_for(std::chrono::microseconds(client.random.below(longest)))) co_return;
-    switch (client.random.below(8)) {
+  constexpr std::uint64_t shortest_pause_us = 20'000;  // About the duration of a commit.
+  constexpr std::uint64_t longest_pause_us = 320'000;
+  if (client.random.one_in(4)) {
+    if (!co_await io::sleep_for(std::chrono::microseconds(client.random.below(4 * shortest_pause_us)))) co_return;
+    switch (client.random.below(3)) {
       case 0: co_await list_tags(client, draw_member(client), repository); break;
       case 1: co_await put_tag(client, repository, tag, image); break;
-      case 2: co_await put_tag(client, repository, tag, image, std::string()); break;
-      default: co_await read_tag(client, draw_member(client), repository, tag); break;
+      default: co_await put_tag(client, repository, tag, image, std::string()); break;
     }
-    co_await read_tag(client, reader, repository, tag);
+  } else {
+    const std::size_t other = draw_other_member(client, reader);
+    for (std::uint64_t pause = shortest_pause_us; pause <= longest_pause_us; pause *= 2) {
+      if (!co_await io::sleep_for(std::chrono::microseconds(client.random.between(pause / 2, pause)))) co_return;
+      const auto shown = co_await read_tag(client, other, repository, tag);
+      if (shown == image.digest) break;
+    }
   }
+  co_await read_tag(client, reader, repository, tag);
+}
+
+std::size_t ClusterClients::draw_other_member(Client& client, std::size_t member) {
+  if (members_.size() == 1) return member;
+  return (member + client.random.between(1, members_.size() - 1)) % members_.size();
 }
 
 // Keeps the next write from the reader, and makes its lease last as long as the limit on drift allows.

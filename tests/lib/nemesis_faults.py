@@ -101,7 +101,8 @@ class Nemesis:
 
     def count_leased_reads(self):
         for node, client in zip(self.cluster.nodes, self.cluster.clients(60.0)):
-            with contextlib.closing(client):
+            # A node that is still down has already failed the run, and that reason must not be hidden.
+            with contextlib.closing(client), contextlib.suppress(*ct.NO_ANSWER):
                 self.leased_reads[node.pid] = client.leased_reads()
 
     def fault(self, name, node, progress):
