@@ -223,6 +223,8 @@ io::Task<void> ClusterClients::retag(Client& client) {
 
 io::Task<std::optional<oci::Digest>> ClusterClients::read_tag(Client& client, std::size_t member,
                                                               oci::RepositoryName repository, std::string tag) {
+  // A read under a lease takes no virtual time, and a history treats operations of one instant as concurrent.
+  if (!co_await io::sleep_for(std::chrono::microseconds(1))) co_return std::nullopt;
   const auto began = world_.now();
   Request<registry::ManifestContent> get = [credentials = access(client), repository,
                                             tag](registry::Registry& registry) {

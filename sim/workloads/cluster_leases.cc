@@ -27,9 +27,7 @@ io::Task<void> ClusterClients::begin_with_leases(Client& client) {
   if (client.random.one_in(3)) co_return;
   const Image image = draw_image(client.random);
   const auto repository = draw_repository(client);
-  for (const auto& [digest, content] : image.blobs) {
-    if (!co_await push_blob(client, repository, content)) co_return;
-  }
+  if (!co_await push_part(client, repository, image)) co_return;
   co_await put_watched_tag(client, repository, draw_tag(client), image, true);
 }
 
@@ -39,7 +37,7 @@ io::Task<Answer<registry::ManifestPushed>> ClusterClients::put_watched_tag(Clien
   const std::size_t reader = draw_member(client);
   co_await read_tag(client, reader, repository, tag);  // Takes or renews the lease.
   const bool leased = members_.read_leases().settings.span > io::Duration::zero();
-  if (cut_off && leased && cuts_off_readers_) cut_off_reader(client, reader);
+  if (cut_off && leased && cuts_off_readers_ && members_.size() > 1) cut_off_reader(client, reader);
   io::TaskContext& context = co_await io::current_context();
   io::TaskScope scope(context.executor());
   scope.spawn("watch a tag", watch_tag(client, reader, repository, tag, image));
