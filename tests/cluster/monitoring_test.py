@@ -17,8 +17,8 @@ GAUGES = {'zot_up', 'zot_info'} | {'hansa_' + name for name in '''
     info ready degraded down uploads repositories manifests seconds_since_scrub disk_total_bytes disk_available_bytes
     connections members members_alive missing_blobs missing_bytes watermark_exceptions under_replicated_blobs voters
     voters_responding voters_wanted metadata_reachable metadata_alarm metadata_size_bytes metadata_snapshot_age_seconds
-    replicas unavailable_blobs assigned_bytes surplus_bytes member_full extra_copy_bytes
-    view_lag_revisions certificate_expiry_timestamp_seconds'''.split()}
+    replicas unavailable_blobs assigned_bytes surplus_bytes member_full extra_copy_bytes read_lease_held
+    read_lease_readers view_lag_revisions certificate_expiry_timestamp_seconds'''.split()}
 
 
 def expiry_of(file):
