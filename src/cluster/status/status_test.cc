@@ -351,8 +351,12 @@ TEST(ClusterStatus, DocumentHasTheDocumentedFields) {
       first.at("watermark"),
       (Json{
           {"layout", 7}, {"revision", 140}, {"exceptions", 0}, {"exception_digests", Json::array()}, {"full", true}}));
-  EXPECT_EQ(first.at("repair"),
-            (Json{{"pending", 0}, {"pending_bytes", 0}, {"fetched_bytes", 0}, {"seconds_left", nullptr}}));
+  EXPECT_EQ(first.at("repair"), (Json{{"pending", 0},
+                                      {"pending_bytes", 0},
+                                      {"fetched_bytes", 0},
+                                      {"seconds_left", nullptr},
+                                      {"surplus", 0},
+                                      {"surplus_bytes", 0}}));
   EXPECT_EQ(json.at("metadata").at("reachable"), true);
   EXPECT_EQ(json.at("voters"), Json::object());
 }
