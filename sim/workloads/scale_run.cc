@@ -73,7 +73,7 @@ class ScaleRun {
   bool pull_everywhere(const Pushed& what);
   void measure_write();
   void measure_balance();
-  std::vector<std::string> holders_of(const oci::Digest& digest);
+  std::vector<std::string> members_with(const oci::Digest& digest);
 
   const ScaleOptions options_;
   World world_;
@@ -285,7 +285,7 @@ void ScaleRun::measure_write() {
 }
 
 // Returns the members whose blob store has the file, sorted by id.
-std::vector<std::string> ScaleRun::holders_of(const oci::Digest& digest) {
+std::vector<std::string> ScaleRun::members_with(const oci::Digest& digest) {
   const std::string file = SimCluster::file_of(digest);
   std::vector<std::string> ids;
   for (std::size_t i = 0; i < options_.nodes; ++i) {
@@ -305,7 +305,7 @@ void ScaleRun::measure_balance() {
   std::map<std::string, std::string> zones;
   for (std::size_t i = 0; i < options_.nodes; ++i) zones[cluster_->id(i).value()] = zone_of_member(i);
   const auto is_in_place = [&](const oci::Digest& digest) {
-    const auto stored_on = holders_of(digest);
+    const auto stored_on = members_with(digest);
     std::set<std::string> used;
     for (const std::string& id : stored_on) used.insert(zones[id]);
     return used.size() == scale_replicas && std::ranges::is_permutation(stored_on, placement.members_of(digest));
@@ -317,7 +317,7 @@ void ScaleRun::measure_balance() {
   std::map<std::string, std::size_t> projected;
   for (const auto& member : zones) files[member.first] = projected[member.first] = 0;
   for (const oci::Digest& digest : digests) {
-    for (const std::string& id : holders_of(digest)) ++files[id];
+    for (const std::string& id : members_with(digest)) ++files[id];
   }
   for (std::size_t n = 0; n < projected_blobs_per_node * options_.nodes; ++n) {
     for (const std::string& id : placement.members_of(sha256(std::to_string(n)))) ++projected[id];

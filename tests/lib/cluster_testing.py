@@ -230,7 +230,7 @@ class TestCluster:
     def wait_ready(self, seconds=60):
         self.wait(lambda: all(node.is_ready() for node in self.nodes), seconds, 'every node is ready')
 
-    def lease_holders(self):
+    def held_leases(self):
         """Sends a read to each node, and returns how many of them hold a read lease."""
         leases = 0
         for client in self.clients():
@@ -240,7 +240,7 @@ class TestCluster:
         return leases
 
     def wait_leases(self, seconds=120):
-        self.wait(lambda: self.lease_holders() == len(self.nodes), seconds, 'every node holds a read lease')
+        self.wait(lambda: self.held_leases() == len(self.nodes), seconds, 'every node holds a read lease')
 
     # --- etcd ---
 

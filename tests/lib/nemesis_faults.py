@@ -91,7 +91,7 @@ class Nemesis:
         """Gives the nodes time to take read leases again, so that the next fault hits a node that has one."""
         def all_hold_one():
             try:
-                self.leases[-1] = self.cluster.lease_holders()
+                self.leases[-1] = self.cluster.held_leases()
             except ct.NO_ANSWER:
                 return False
             return self.leases[-1] == len(self.cluster.nodes)

@@ -60,7 +60,7 @@ def summarize(report, pushers, verdict, nemesis, seconds):
     return {
         'seconds': round(seconds, 1), 'faults': dict(sorted(schedule.items())), 'fault_count': sum(schedule.values()),
         'writes': report.acknowledged, 'refused': report.refused, 'unknown': report.unknown, 'reads': report.reads,
-        'leased_reads': sum(nemesis.leased_reads.values()), 'lease_holders_at_faults': nemesis.leases,
+        'leased_reads': sum(nemesis.leased_reads.values()), 'leases_at_faults': nemesis.leases,
         'stale_reads': report.stale, 'images': sum(len(p.done) for p in pushers),
         'pushes_refused': sum(p.refused for p in pushers), 'lost': report.lost, 'failures': report.failures,
         'illegal': sorted(report.illegal), 'resume_p99_seconds': round(report.resume_p99(), 2),

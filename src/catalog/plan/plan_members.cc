@@ -83,7 +83,7 @@ Result<Plan> plan_node_start(const Planning& planning, std::string_view id, cons
   HANSA_TRY(const auto before, planning.view.node(id));
   if (!before) {
     HANSA_TRY(const auto nodes, planning.view.nodes());
-    HANSA_CHECK(check_room_for_node(nodes.size()));
+    HANSA_CHECK(check_node_limit(nodes.size()));
   }
   if (before && before->record.drained && before->record.disk == node.disk) {
     return make_error(ErrorCode::denied,

@@ -61,7 +61,7 @@ Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRe
   Draft draft(planning.operation);
   HANSA_CHECK(require_format(planning, node, draft));
   HANSA_TRY(const auto members, planning.view.nodes());
-  HANSA_CHECK(check_room_for_node(members.size()));
+  HANSA_CHECK(check_node_limit(members.size()));
   std::size_t replaced = 0;
   for (const Member& other : members) {
     if (other.id == id) continue;

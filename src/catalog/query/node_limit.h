@@ -12,7 +12,7 @@ namespace hansa::catalog {
 inline constexpr std::size_t max_node_records = 10'000;
 
 // Fails with ErrorCode::denied if a cluster with this many node records cannot take a new node.
-inline Result<void> check_room_for_node(std::size_t records) {
+inline Result<void> check_node_limit(std::size_t records) {
   if (records < max_node_records) return {};
   return make_error(ErrorCode::denied, "the cluster has " + std::to_string(records) +
                                            " present and former members, which is the limit; start this node with the "

@@ -60,9 +60,9 @@ std::vector<Source> RedirectSelector::find_sources(const MemberList& members, co
   if (pulls < pulls_per_extra_copy) return sources;
   std::vector<Source> others;
   for (const MemberState& member : members) {
-    const bool has_room = member.record.state == catalog::NodeState::active && !member.load.full;
+    const bool has_space = member.record.state == catalog::NodeState::active && !member.load.full;
     const bool known = std::ranges::find(sources, member.id, &Source::id) != sources.end();
-    if (has_room && !known && accepts_client(member, wanted)) others.push_back(source_of(member));
+    if (has_space && !known && accepts_client(member, wanted)) others.push_back(source_of(member));
   }
   for (const std::size_t index : choose_extra_copies(others, members_.self(), wanted.digest, pulls)) {
     sources.push_back(others[index]);
