@@ -100,7 +100,11 @@ io::Task<Result<std::shared_ptr<const void>>> SessionHandover::pin(std::string i
 // session that is opened just as the drain begins.
 io::Task<Result<void>> SessionHandover::place_new(std::string id) {
   if (is_active() && !is_full()) co_return Result<void>{};
-  co_await try_move(id);
+  const Outcome outcome = co_await try_move(id);
+  if (outcome == Outcome::failed && !deps_.sessions.find(id)) {
+    co_return make_error(ErrorCode::unavailable, Subject::upload,
+                         "the member that should take this upload did not answer; try again");
+  }
   HANSA_CO_CHECK(co_await pin(std::move(id)));  // move_all() may be moving the session.
   co_return Result<void>{};
 }
@@ -148,17 +152,23 @@ io::Task<Result<void>> SessionHandover::transfer(UploadSession& session) {
   co_await replica.catch_up(session.relayed_upload(true), session.size());
   const auto peer = replica.peer_with(session.size());
   Result<io::PeerResponse> adopted = make_error(ErrorCode::unavailable, "no other member accepts the upload");
+  bool unanswered = false;
   for (int attempt = 0; peer && attempt < max_adopt_attempts; ++attempt) {
     io::PeerRequest request{.verb = "upload.adopt", .arguments = encode_adopt_request(session), .body = nullptr};
     adopted = co_await io::with_deadline(adopt_timeout, deps_.peers.call(*peer, std::move(request)));
     if (adopted || (adopted.error().code != ErrorCode::timeout && adopted.error().code != ErrorCode::ambiguous)) break;
+    unanswered = true;
   }
   // A peer with an older version cannot adopt the session, so the client has to finish it here.
   if (!adopted && adopted.error().code == ErrorCode::unsupported) co_return std::move(adopted).error();
   const bool superseded = replica.superseded() || (!adopted && adopted.error().code == ErrorCode::conflict);
   // The peer must keep its bytes. After a failure, the next attempt starts a new relay, possibly to another peer.
   replica.release();
-  if (!adopted && !superseded) co_return std::move(adopted).error();
+  if (!adopted && !superseded) {
+    // The peer may have opened the session. If both kept it, each would receive a part of the client's bytes.
+    if (unanswered && session.size() == 0) HANSA_CO_CHECK(co_await session.discard());
+    co_return std::move(adopted).error();
+  }
   if (adopted) deps_.search.set_hint(session.id(), *peer);
   const auto discarded = co_await session.discard();
   if (!discarded) {

@@ -36,8 +36,8 @@ class SessionHandover {
   // Waits until the session is not moving, and prevents it from moving for as long as the result exists.
   io::Task<Result<std::shared_ptr<const void>>> pin(std::string id);
 
-  // Moves a session that was just opened if this node is draining, has left or is full. After a failure the session
-  // stays here.
+  // Moves a session that was just opened if this node is draining, has left or is full. After a refusal the session
+  // stays here. If the peer does not answer, the session is discarded and this fails with ErrorCode::unavailable.
   io::Task<Result<void>> place_new(std::string id);
 
   // Returns true if this node has published that its disk takes no new replicas.
