@@ -7,12 +7,14 @@
 #include <memory>
 #include <utility>
 
+#include "admin/admin_socket.h"
 #include "backup/back_up.h"
 #include "backup/prune.h"
 #include "cli/backup_parts.h"
 #include "cli/command_parts.h"
 #include "cli/help.h"
 #include "cli/quantities.h"
+#include "server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
@@ -78,7 +80,17 @@ Result<void> verify_generation(OfflineNode& host, backup::Destination& destinati
                         "registry still has them");
 }
 
+// The server writes the file, because only it has the certificates for etcd.
+Result<void> save_snapshot(const BackupArguments& arguments) {
+  HANSA_TRY(const auto config, load_or_default(arguments.config));
+  HANSA_TRY(const std::string answer, admin::request_answer(server::node_directory(config),
+                                                            "cluster backup " + absolute_path(arguments.destination)));
+  std::printf("%s\n", answer.c_str());
+  return {};
+}
+
 Result<void> run_backup(const BackupArguments& arguments, Logger& log) {
+  if (arguments.snapshot) return save_snapshot(arguments);
   const bool reads_registry = !arguments.list && !arguments.verify && !arguments.prune;
   HANSA_TRY(const auto config, reads_registry ? load_or_default(arguments.config) : config::Config());
   if (reads_registry) {
@@ -112,6 +124,8 @@ void add_backup_command(CLI::App& app, BackupArguments& arguments) {
   auto* verify = command->add_flag("--verify", arguments.verify, "Only read a generation and check it");
   verify->excludes(keep, list);
   command->add_flag("--prune", arguments.prune, "Only remove generations")->needs(keep);
+  command->add_flag("--snapshot", arguments.snapshot, "Only write a snapshot of the managed etcd to this file")
+      ->excludes(keep, list, verify);
   command->add_option("--generation", arguments.generation, "Generation to verify (default: the newest)")
       ->check(CLI::PositiveNumber)
       ->needs(verify);

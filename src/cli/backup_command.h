@@ -20,6 +20,7 @@ struct BackupArguments {
   bool list = false;
   bool verify = false;
   bool prune = false;
+  bool snapshot = false;  // `destination` is the file for a snapshot of etcd.
 };
 
 void add_backup_command(CLI::App& app, BackupArguments& arguments);

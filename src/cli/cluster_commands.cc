@@ -13,7 +13,6 @@
 #include "cli/command_parts.h"
 #include "cli/help.h"
 #include "cli/mirrors.h"
-#include "cli/offline_node.h"
 #include "cli/placement_output.h"
 #include "io/asio/posix_disk.h"
 #include "server/data_directory.h"
@@ -274,16 +273,6 @@ int show_may_stop(const ClusterArguments& arguments, const config::Config& confi
   return may ? 0 : command_failed;
 }
 
-std::string absolute(const std::string& file) {
-  return std::filesystem::absolute(file).lexically_normal().string();
-}
-
-int print_notes(const Result<std::vector<std::string>>& notes) {
-  if (!notes) return fail(notes.error());
-  for (const auto& note : *notes) std::printf("%s\n", note.c_str());
-  return 0;
-}
-
 int run_init(const ClusterArguments& arguments, const config::Config& config) {
   const auto created = init_cluster(config);
   if (!created) return fail(created.error());
@@ -302,26 +291,15 @@ int run_init(const ClusterArguments& arguments, const config::Config& config) {
   return 0;
 }
 
-// Runs init, restore or recover on a bucket.
-int run_on_bucket(const ClusterArguments& arguments, const config::Config& config) {
+// Explains why init and recover do not apply to a bucket.
+int refuse_on_bucket(const ClusterArguments& arguments) {
   if (arguments.init->parsed()) {
     return fail(make_error(ErrorCode::unsupported,
                            "a cluster on a bucket needs no init; run hansa serve with this file on each machine"));
   }
-  if (arguments.recover->parsed()) {
-    return fail(make_error(ErrorCode::unsupported,
-                           "a cluster on a bucket has no quorum to lose; start new nodes with this file. If its "
-                           "commit log is damaged, run hansa cluster restore latest CONFIG"));
-  }
-  if (admin::request_answer(server::node_directory(config), "cluster status")) {
-    return fail(make_error(ErrorCode::conflict,
-                           "the node of this configuration is running, and a restore would stop every node of the "
-                           "cluster; stop all nodes first"));
-  }
-  const auto clock = io::asio::real_clock();
-  const auto log = quiet_log(*clock);
-  if (!log) return fail(log.error());
-  return print_notes(OfflineNode(config, **log).restore_log(arguments.file));
+  return fail(make_error(ErrorCode::unsupported,
+                         "a cluster on a bucket has no quorum to lose; start new nodes with this file. If its "
+                         "commit log is damaged, run hansa restore --log latest CONFIG"));
 }
 
 int show_mirrors(const ClusterArguments& arguments, const config::Config& config) {
@@ -360,8 +338,6 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.may_stop = add("may-stop", "Check whether a member can be stopped safely now", may_stop_help);
   out.token = add("token", "Print a join URL that is valid for one day", token_help);
   out.clear_alarm = add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
-  out.backup = add("backup", "Write a snapshot of etcd, without blobs, to a file", cluster_backup_help);
-  out.restore = add("restore", "Create a new cluster on this machine from a snapshot of etcd", restore_help);
   out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
   out.checkpoint = add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
   out.raise_format =
@@ -369,14 +345,11 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.replicas = add("replicas", "Change how many members store each blob", replicas_help);
   out.replicas->add_option("COUNT", out.count, "A number from 2 to 16, or \"all\"")->required();
   for (auto* command : {out.init, out.status, out.may_stop}) command->add_flag("--json", out.json, "Print JSON");
-  out.backup->add_option("FILE", out.file, "Backup file")->required();
-  out.restore->add_option("FILE", out.file, "Backup file; on a bucket, a checkpoint's name or \"latest\"")->required();
   for (auto* command : {out.drain, out.undrain, out.forget})
     command->add_option("MEMBER", out.member, "Name or id of the member, as in `hansa cluster status`")->required();
   out.may_stop->add_option("MEMBER", out.member, "Name or id of the member (default: this member)");
-  for (auto* command :
-       {out.may_stop, out.init, out.status, out.drain, out.undrain, out.forget, out.token, out.clear_alarm, out.backup,
-        out.restore, out.recover, out.checkpoint, out.raise_format, out.replicas})
+  for (auto* command : {out.may_stop, out.init, out.status, out.drain, out.undrain, out.forget, out.token,
+                        out.clear_alarm, out.recover, out.checkpoint, out.raise_format, out.replicas})
     config(command);
   out.mirrors = app.add_subcommand("mirrors", "Print a client configuration that lists all members as mirrors");
   out.mirrors->footer(mirrors_help);
@@ -397,15 +370,13 @@ int run_cluster_command(ClusterArguments arguments) {
   const auto config = target(arguments);
   if (!config) return fail(config.error());
   if (arguments.mirrors->parsed()) return show_mirrors(arguments, *config);
-  const bool offline = arguments.init->parsed() || arguments.restore->parsed() || arguments.recover->parsed();
-  if (offline && config->storage.bucket) return run_on_bucket(arguments, *config);
+  const bool offline = arguments.init->parsed() || arguments.recover->parsed();
+  if (offline && config->storage.bucket) return refuse_on_bucket(arguments);
   if (arguments.checkpoint->parsed()) return show_answer(*config, "cluster checkpoint");
   if (arguments.raise_format->parsed()) return show_answer(*config, "cluster raise-format");
   if (arguments.replicas->parsed()) return show_answer(*config, "cluster replicas " + arguments.count);
   if (arguments.init->parsed()) return run_init(arguments, *config);
-  if (arguments.restore->parsed()) return print_notes(restore_cluster(*config, absolute(arguments.file)));
   if (arguments.recover->parsed()) return print_notes(recover_cluster(*config));
-  if (arguments.backup->parsed()) return show_answer(*config, "cluster backup " + absolute(arguments.file));
   if (arguments.status->parsed()) return show_status(arguments, *config);
   if (arguments.may_stop->parsed()) return show_may_stop(arguments, *config);
   if (arguments.drain->parsed()) return show_answer(*config, "cluster drain " + arguments.member);

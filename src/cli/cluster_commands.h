@@ -1,5 +1,5 @@
-// The `hansa cluster` commands and `hansa mirrors`. init, restore and recover work directly on the local data
-// directory. The other commands send a request to the server that runs on it.
+// The `hansa cluster` commands and `hansa mirrors`. init and recover work directly on the local data directory.
+// The other commands send a request to the server that runs on it.
 #pragma once
 
 #include <string>
@@ -19,8 +19,6 @@ struct ClusterArguments {
   CLI::App* may_stop = nullptr;
   CLI::App* token = nullptr;
   CLI::App* clear_alarm = nullptr;
-  CLI::App* backup = nullptr;
-  CLI::App* restore = nullptr;
   CLI::App* recover = nullptr;
   CLI::App* checkpoint = nullptr;
   CLI::App* raise_format = nullptr;
@@ -30,7 +28,6 @@ struct ClusterArguments {
   std::string root;
   std::string member;
   std::string count;  // For replicas: a number or "all".
-  std::string file;   // Backup file, or the name of a checkpoint.
   bool json = false;
   std::string format;  // For mirrors: "containerd" or "podman".
   std::string name;    // For mirrors: the registry name in image references.

@@ -14,6 +14,16 @@ int fail(const Error& error) {
   return command_failed;
 }
 
+int print_notes(const Result<std::vector<std::string>>& notes) {
+  if (!notes) return fail(notes.error());
+  for (const auto& note : *notes) std::printf("%s\n", note.c_str());
+  return 0;
+}
+
+std::string absolute_path(const std::string& file) {
+  return std::filesystem::absolute(file).lexically_normal().string();
+}
+
 Result<config::Config> load_or_default(const std::string& file) {
   if (file.empty()) {
     HANSA_TRY(const auto state, config::default_state_directory());

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "config/config.h"
 #include "io/clock.h"
@@ -15,6 +16,12 @@ inline constexpr int command_usage = 2;
 
 // Prints the error with "hansa: " before each of its lines and returns command_failed.
 int fail(const Error& error);
+
+// Prints one note per line, or the error. Returns the exit code.
+int print_notes(const Result<std::vector<std::string>>& notes);
+
+// Returns the path that `file` names from the working directory, for a process that has another one.
+std::string absolute_path(const std::string& file);
 
 // Loads `file`. If `file` is empty, returns the built-in configuration with the default state directory. Fails
 // for the file of a cache node.

@@ -77,21 +77,31 @@ A backup contains private images and the records of API keys, so keep it private
 DESTINATION is a directory, a URL (s3://, gs://, azure://) whose query sets keys of storageDriver,
 or a configuration file with storage.storageDriver.
 
+With --snapshot, a running member writes only a snapshot of its managed etcd, to the files
+DESTINATION and DESTINATION.json.
+
 Examples:
   hansa backup /mnt/backup config.json
   hansa backup --keep 14 's3://backups/registry?region=eu-central-1' config.json
   hansa backup --list /mnt/backup
   hansa backup --verify /mnt/backup
-  hansa backup --prune --keep 7 /mnt/backup)";
+  hansa backup --prune --keep 7 /mnt/backup
+  hansa backup --snapshot /backup/metadata.db config.json)";
 
 inline constexpr const char* backup_restore_help =
     R"(Verifies the backup, and then writes it into the registry of CONFIG, which must be empty and stopped.
 That may be another kind of deployment than the one that was backed up. In a cluster, run this on one
 machine and follow the printed instructions. After an interruption, run it again.
 
+Two options restore only the metadata, for blobs that still exist. --snapshot makes this machine the
+first member of a new cluster on disks. --log continues the damaged commit log of a bucket, after all
+its nodes have stopped.
+
 Examples:
   hansa restore /mnt/backup config.json
-  hansa restore --generation 12 's3://backups/registry?region=eu-central-1' config.json)";
+  hansa restore --generation 12 's3://backups/registry?region=eu-central-1' config.json
+  hansa restore --snapshot /backup/metadata.db config.json
+  hansa restore --log latest config.json)";
 
 inline constexpr const char* import_help =
     R"(Stop both the source and the destination registry first. Blobs are verified and hard-linked,
@@ -125,7 +135,7 @@ Examples:
   hansa mirrors podman config.json --name registry.example)";
 
 inline constexpr const char* cluster_help =
-    R"(Run these commands on a member. init, restore and recover need its server to be stopped.
+    R"(Run these commands on a member. init and recover need its server to be stopped.
 The others need it to be running. Nodes on a bucket need no init or join URL: start each with the
 same configuration.
 
@@ -202,24 +212,6 @@ checked that the metadata is correct. `hansa cluster status` shows the cause.
 
 Example:
   hansa cluster clear-alarm config.json)";
-
-inline constexpr const char* cluster_backup_help =
-    R"(The server writes FILE and FILE.json. They contain no blobs; `hansa backup` backs up everything.
-
-Example:
-  hansa cluster backup /backup/metadata.db config.json)";
-
-inline constexpr const char* restore_help =
-    R"(Run this on one machine while its server is stopped, then follow the printed instructions.
-The backup contains only metadata, so the blobs must come from the members' disks or from a copy.
-For a backup that `hansa backup` wrote, use `hansa restore`.
-
-On a bucket, stop all nodes and name a checkpoint. The commit log continues from that checkpoint
-and from the entries that still follow it.
-
-Examples:
-  hansa cluster restore /backup/metadata.db config.json
-  hansa cluster restore latest config.json)";
 
 inline constexpr const char* checkpoint_help =
     R"(Applies to nodes on a bucket, which also write checkpoints by themselves. Run it before you copy

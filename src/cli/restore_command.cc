@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "admin/admin_socket.h"
 #include "backup/restore.h"
 #include "cli/backup_parts.h"
 #include "cli/cluster_init.h"
@@ -20,6 +21,7 @@
 #include "pki/cluster_directory.h"
 #include "server/cluster_creation.h"
 #include "server/cluster_settings.h"
+#include "server/data_directory.h"
 
 namespace hansa::cli {
 namespace {
@@ -149,8 +151,30 @@ Result<std::string> finish_deployment(const config::Config& config) {
          " CONFIG\nThe URL is valid for one day; hansa cluster token prints a new one.";
 }
 
-Result<void> run_restore(const RestoreArguments& arguments, Logger& log) {
-  HANSA_TRY(const auto config, load_or_default(arguments.config));
+Result<std::vector<std::string>> restore_snapshot(const RestoreArguments& arguments, const config::Config& config) {
+  if (config.storage.bucket) {
+    return make_error(ErrorCode::unsupported,
+                      "nodes on a bucket have no managed etcd. If their commit log is damaged, run hansa restore "
+                      "--log latest CONFIG");
+  }
+  return restore_cluster(config, absolute_path(arguments.source));
+}
+
+Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& arguments, const config::Config& config,
+                                                    Logger& log) {
+  if (!config.storage.bucket) {
+    return make_error(ErrorCode::unsupported,
+                      "only nodes on a bucket have a commit log, and this configuration has no storage.storageDriver");
+  }
+  if (admin::request_answer(server::node_directory(config), "cluster status")) {
+    return make_error(ErrorCode::conflict,
+                      "the node of this configuration is running, and a restore would stop every node of the "
+                      "cluster; stop all nodes first");
+  }
+  return OfflineNode(config, log).restore_log(arguments.source);
+}
+
+Result<void> restore_generation(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
   HANSA_CHECK(check_machine(config));
   HANSA_CHECK(restore_content(arguments, config, log));
   HANSA_TRY(const std::string next, finish_deployment(config));
@@ -166,9 +190,16 @@ void add_restore_command(CLI::App& app, RestoreArguments& arguments) {
   auto* command = app.add_subcommand("restore", "Restore a backup into an empty registry")->footer(backup_restore_help);
   command->add_option("SOURCE", arguments.source, "Directory or bucket that holds the backups")->required();
   command->add_option("CONFIG", arguments.config, "Configuration file of the new registry");
-  command->add_option("--generation", arguments.generation, "Generation to restore (default: the newest)")
-      ->check(CLI::PositiveNumber);
-  command->add_flag("--allow-missing", arguments.allow_missing, "Restore even if blobs are missing or damaged");
+  auto* generation =
+      command->add_option("--generation", arguments.generation, "Generation to restore (default: the newest)")
+          ->check(CLI::PositiveNumber);
+  auto* allow_missing =
+      command->add_flag("--allow-missing", arguments.allow_missing, "Restore even if blobs are missing or damaged");
+  auto* snapshot = command->add_flag("--snapshot", arguments.snapshot, "SOURCE is a snapshot of etcd, without blobs");
+  snapshot->excludes(generation, allow_missing);
+  command->add_flag("--log", arguments.log, "SOURCE is a checkpoint of the bucket's commit log, or \"latest\"")
+      ->excludes(generation, allow_missing, snapshot);
+  command->add_flag("--discard-newer", arguments.discard_newer, "Go on even if acknowledged changes would be lost");
   arguments.command = command;
 }
 
@@ -176,7 +207,11 @@ int run_restore_command(const RestoreArguments& arguments) {
   const auto clock = io::asio::real_clock();
   const auto log = quiet_log(*clock);
   if (!log) return fail(log.error());
-  const auto done = run_restore(arguments, **log);
+  const auto config = load_or_default(arguments.config);
+  if (!config) return fail(config.error());
+  if (arguments.snapshot) return print_notes(restore_snapshot(arguments, *config));
+  if (arguments.log) return print_notes(restore_commit_log(arguments, *config, **log));
+  const auto done = restore_generation(arguments, *config, **log);
   return done ? 0 : fail(done.error());
 }
 

@@ -317,7 +317,7 @@ std::uint64_t ManagedEtcd::database_size() const {
   return largest;
 }
 
-// Takes a snapshot in the format of a manual backup, so that `hansa cluster restore` accepts it, and deletes the oldest
+// Takes a snapshot in the format of a manual backup, so that `hansa restore` accepts it, and deletes the oldest
 // ones.
 io::Task<Result<void>> ManagedEtcd::snapshot_once() {
   const std::string& directory = options_.snapshot_directory;

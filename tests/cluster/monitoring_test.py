@@ -114,8 +114,7 @@ class Monitoring(ct.SharedCluster):
                 self.assertIn(text, done.stderr, verb)
 
     def test_json_flag_is_a_usage_error_where_it_has_no_effect(self):
-        for words in (['token'], ['clear-alarm'], ['recover'], ['drain', 'x'], ['undrain', 'x'], ['forget', 'x'],
-                      ['backup', self.directory / 'file'], ['restore', self.directory / 'file']):
+        for words in (['token'], ['clear-alarm'], ['recover'], ['drain', 'x'], ['undrain', 'x'], ['forget', 'x']):
             done = self.command(*words, '--json')
             self.assertEqual(done.returncode, 2, words)
             self.assertIn('--json', done.stderr)

@@ -171,7 +171,7 @@ class SameMachine(ct.TestCase):
         cluster = self.cluster(nodes=1)
         node, client = cluster.nodes[0], cluster.clients(30.0)[0]
         digest, blobs = client.push_image('same/app', 'v1')
-        cluster.hansa('cluster', 'backup', self.directory / 'backup', node.config)
+        cluster.hansa('backup', '--snapshot', self.directory / 'backup', node.config)
         cluster.terminate(1)
         cluster.start(1)
         former = node.id
@@ -181,7 +181,7 @@ class SameMachine(ct.TestCase):
         aside.mkdir()
         for name in ('cluster', 'etcd'):  # `restore` requires these directories to be moved away
             (node.data / name).rename(aside / name)
-        restored = cluster.hansa('cluster', 'restore', self.directory / 'backup', node.config)
+        restored = cluster.hansa('restore', '--snapshot', self.directory / 'backup', node.config)
         self.assertIn(f'hansa cluster forget {former}', restored.stdout + restored.stderr)
         cluster.tool.up(bootstrap=False)
         cluster.wait(lambda: cluster.hansa('cluster', 'forget', former, node.config), 30, "the node's former id is forgotten")
@@ -254,7 +254,7 @@ class AllMachinesLost(ct.TestCase):
         again = ct.TestCluster(self.directory / 'again', nodes=1)
         self.addCleanup(again.stop)
         again.tool.prepare(1)
-        again.hansa('cluster', 'restore', copy, again.nodes[0].config)
+        again.hansa('restore', '--snapshot', copy, again.nodes[0].config)
         again.start(1)  # the restored liveness leases of the former members have not expired yet
         self.assertEqual([m['id'] for m in again.nodes[0].members() if m['alive']], [again.nodes[0].id])
         client = again.clients(30.0)[0]

@@ -27,7 +27,7 @@ TEST_F(EtcdStoreTest, RollbackIsDetectedAfterEtcdOvertookTheStoppedView) {
   expect_view_matches_etcd();
 }
 
-// After `hansa cluster restore`, revisions start far ahead and all earlier ones count as compacted.
+// After `hansa restore --snapshot`, revisions start far ahead and all earlier ones count as compacted.
 TEST_F(EtcdStoreTest, RestoredClusterRaisesAlarmEvenIfAheadOfTheView) {
   start();
   committed("a", "kept");
