@@ -47,6 +47,7 @@ struct SessionFailover {
                 .log = log}),
         handover({.peers = cluster.peers,
                   .members = cluster.members,
+                  .heartbeats = cluster.heartbeats,
                   .relays = relaying.relays,
                   .blobs = relaying.blobs,
                   .sessions = sessions,

@@ -56,6 +56,10 @@ Result<AdoptRequest> decode_adopt_request(const std::string& text) {
   return out;
 }
 
+bool is_unanswered(const Error& error) {
+  return error.code == ErrorCode::timeout || error.code == ErrorCode::ambiguous || error.code == ErrorCode::cancelled;
+}
+
 // Answers upload.adopt for a session that is open or finished here. In the same term, it is a repeated request.
 Result<io::PeerResponse> answer_for_open_session(const UploadSessions::Summary& open, const AdoptRequest& request) {
   if (open.term == request.term && open.received >= request.size) {
@@ -78,11 +82,22 @@ bool SessionHandover::is_full() const {
   return self != nullptr && self->load.full;
 }
 
+std::optional<io::NodeId> SessionHandover::unanswered_peer(const std::string& id) {
+  const MutexLock guard(mutex_);
+  std::erase_if(unanswered_, [this](const auto& entry) { return !deps_.sessions.find(entry.first); });
+  const auto found = unanswered_.find(id);
+  return found == unanswered_.end() ? std::nullopt : std::optional(found->second);
+}
+
 io::Task<Result<std::shared_ptr<const void>>> SessionHandover::pin(std::string id) {
   while (true) {
+    if (unanswered_peer(id) && co_await try_move(id) == Outcome::failed && unanswered_peer(id)) {
+      co_return make_error(ErrorCode::unavailable, Subject::upload,
+                           "this upload is moving to a member that has not answered yet; try again later");
+    }
     {
       const MutexLock guard(mutex_);
-      if (!moving_.contains(id)) {
+      if (!moving_.contains(id) && !unanswered_.contains(id)) {
         ++pins_[id];
         break;
       }
@@ -148,33 +163,60 @@ io::Task<SessionHandover::Outcome> SessionHandover::try_move(std::string id) {
 }
 
 io::Task<Result<void>> SessionHandover::transfer(UploadSession& session) {
+  if (auto peer = unanswered_peer(session.id())) co_return co_await ask_to_adopt(session, *std::move(peer), true);
   UploadReplica& replica = session.replica();
   co_await replica.catch_up(session.relayed_upload(true), session.size());
-  const auto peer = replica.peer_with(session.size());
-  Result<io::PeerResponse> adopted = make_error(ErrorCode::unavailable, "no other member accepts the upload");
-  bool unanswered = false;
-  for (int attempt = 0; peer && attempt < max_adopt_attempts; ++attempt) {
+  if (auto peer = replica.peer_with(session.size())) co_return co_await ask_to_adopt(session, *std::move(peer), false);
+  const bool superseded = replica.superseded();
+  replica.release();
+  if (!superseded) co_return make_error(ErrorCode::unavailable, "no other member accepts the upload");
+  co_await give_up(session);
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> SessionHandover::ask_to_adopt(UploadSession& session, io::NodeId peer, bool repeated) {
+  Result<io::PeerResponse> adopted = make_error(ErrorCode::internal, "the peer was not asked");
+  bool may_have_adopted = repeated;
+  for (int attempt = 0; attempt < max_adopt_attempts; ++attempt) {
     io::PeerRequest request{.verb = "upload.adopt", .arguments = encode_adopt_request(session), .body = nullptr};
-    adopted = co_await io::with_deadline(adopt_timeout, deps_.peers.call(*peer, std::move(request)));
-    if (adopted || (adopted.error().code != ErrorCode::timeout && adopted.error().code != ErrorCode::ambiguous)) break;
-    unanswered = true;
+    adopted = co_await io::with_deadline(adopt_timeout, deps_.peers.call(peer, std::move(request)));
+    if (adopted || !is_unanswered(adopted.error())) break;
+    may_have_adopted = true;
   }
   // A peer with an older version cannot adopt the session, so the client has to finish it here.
-  if (!adopted && adopted.error().code == ErrorCode::unsupported) co_return std::move(adopted).error();
-  const bool superseded = replica.superseded() || (!adopted && adopted.error().code == ErrorCode::conflict);
+  if (!adopted && adopted.error().code == ErrorCode::unsupported && !repeated) co_return std::move(adopted).error();
+  const bool superseded = session.replica().superseded() || (!adopted && adopted.error().code == ErrorCode::conflict);
   // The peer must keep its bytes. After a failure, the next attempt starts a new relay, possibly to another peer.
-  replica.release();
-  if (!adopted && !superseded) {
-    // The peer may have opened the session. If both kept it, each would receive a part of the client's bytes.
-    if (unanswered && session.size() == 0) HANSA_CO_CHECK(co_await session.discard());
+  session.replica().release();
+  if (adopted) deps_.search.set_hint(session.id(), peer);
+  if (adopted || superseded) {
+    co_await give_up(session);
+    co_return Result<void>{};
+  }
+  if (!may_have_adopted) co_return std::move(adopted).error();
+  if (session.size() == 0) {  // Its client loses nothing by starting again.
+    co_await give_up(session);
     co_return std::move(adopted).error();
   }
-  if (adopted) deps_.search.set_hint(session.id(), *peer);
+  // A call that was not delivered says nothing about the earlier one. Only the subject tells it from a refusal.
+  const Error& error = adopted.error();
+  const bool refused =
+      !is_unanswered(error) && (error.code != ErrorCode::unavailable || error.subject == Subject::upload);
+  deps_.heartbeats.follow(peer);
+  const bool in_doubt = !refused && deps_.heartbeats.fresh(peer);
+  // Otherwise this is a takeover from the peer, which would have the next term and may have received more bytes (H12).
+  if (!in_doubt) deps_.sessions.start_term(session, session.term() + 2, true);
+  const MutexLock guard(mutex_);
+  unanswered_.erase(session.id());
+  if (in_doubt) unanswered_.emplace(session.id(), std::move(peer));
+  co_return std::move(adopted).error();
+}
+
+io::Task<void> SessionHandover::give_up(UploadSession& session) {
   const auto discarded = co_await session.discard();
   if (!discarded) {
     deps_.log.warn("failed to remove an upload that was handed over", {{"error", discarded.error().message}});
   }
-  co_return Result<void>{};
 }
 
 io::Task<Result<io::PeerResponse>> SessionHandover::on_adopt(io::PeerRequest peer_request) {
