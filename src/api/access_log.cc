@@ -121,7 +121,7 @@ void log_audit(Logger& audit, const http::Request& request, const http::Response
   const bool change = request.method == http::Method::post || request.method == http::Method::put ||
                       request.method == http::Method::patch || request.method == http::Method::del;
   const bool done = response.status >= 200 && response.status <= 202;
-  if (!change || !done) return;
+  if (!change || (!done && response.status != status_client_left)) return;
   audit.info("HTTP API Audit", {{"component", "session"},
                                 {"clientIP", request.connection.client},
                                 {"subject", user.empty() ? std::string("anonymous") : user},

@@ -15,6 +15,13 @@ inline constexpr std::size_t max_logged_value = 256;         // Per header name 
 inline constexpr std::size_t max_logged_headers = 4 * 1024;  // For all headers, after escaping.
 inline constexpr std::size_t max_logged_target = 2 * 1024;   // Fits every valid path, even if percent-encoded.
 
+// The status of a request that was cancelled because its client had left. The number is nginx's convention.
+inline constexpr int status_client_left = 499;
+// Returns the status to log and count. A failure after a cancellation is no fault of the server.
+inline int final_status(int status, bool cancelled) {
+  return cancelled && status >= 500 ? status_client_left : status;
+}
+
 // Returns the size of the body in bytes, or 0 for a stream of unknown length.
 std::uint64_t body_size(const http::Body& body);
 
@@ -29,7 +36,8 @@ void log_access(Logger& log, const http::Request& request, const http::Response&
                 io::Duration latency);
 
 // Logs one audit line if the request changed something, that is, if a POST, PUT, PATCH or DELETE returned 200, 201 or
-// 202. The target is not truncated, because its query may end with tags.
+// 202. It also logs one with status_client_left, whose effect is unknown. The target is not truncated, because
+// its query may end with tags.
 void log_audit(Logger& audit, const http::Request& request, const http::Response& response, const std::string& user);
 
 }  // namespace hansa::api

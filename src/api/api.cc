@@ -110,6 +110,7 @@ class Api {
     const io::MonotonicTime start = services_.clock.monotonic();
     RequestInfo info;
     http::Response response = co_await answer(request, info);
+    response.status = final_status(response.status, (co_await io::current_context()).cancelled());
     finish(request, response);
     const io::Duration latency = services_.clock.monotonic() - start;
     // Labels are permanent and limited in number, so failed requests must not create labels for made-up names.

@@ -1,11 +1,15 @@
 // The settings of the listener for clients, on a store node and on a cache node.
 #pragma once
 
+#include <chrono>
+
 #include "config/config.h"
 #include "http/server/server.h"
 #include "server/open_files.h"
 
 namespace hansa::server {
+
+inline constexpr io::Duration abandoned_request_timeout = std::chrono::seconds(1);
 
 inline http::ServerOptions listener_options(const config::Http& http, const EffectiveLimits& limits) {
   http::ServerOptions options;
@@ -16,6 +20,7 @@ inline http::ServerOptions listener_options(const config::Http& http, const Effe
   options.limits.drain_timeout = http.shutdown_timeout;
   options.limits.transfer_timeout = http.transfer_timeout;
   options.limits.min_progress = http::client_min_progress;
+  options.limits.abandoned_timeout = abandoned_request_timeout;
   options.limits.connections = limits.limits.connections;
   options.limits.connections_per_client = limits.limits.connections_per_client;
   options.limits.files = limits.connection_files;

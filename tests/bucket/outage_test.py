@@ -4,6 +4,7 @@ import itertools
 import os
 import shutil
 import signal
+import socket
 
 import pytest
 
@@ -58,6 +59,19 @@ class Outage(bt.TestCase):
     def test_bucket_that_does_not_answer(self):
         """Lasts as long as the idle timeouts of all attempts."""
         self.check_outage(store_proxy.hang)
+
+    def test_requests_whose_clients_have_left_are_cancelled_and_a_change_is_audited(self):
+        proxy, audit = self.proxy(), self.directory / 'audit.log'
+        config = self.store.config(proxy.url)
+        ht.merge(config, {'log': {'audit': str(audit)}})
+        server = self.server(config=config)
+        image = bt.client(server).push_image('app', 'v1')
+        with proxy.failing(store_proxy.hang):
+            with socket.create_connection(('127.0.0.1', server.port)) as departed:
+                departed.sendall(b'DELETE /v2/app/manifests/v1 HTTP/1.1\r\nHost: x\r\n\r\n')
+            ht.wait_for(lambda: '"status":499' in audit.read_text(), 60, 'the request is cancelled')
+        ht.wait_for(lambda: server.request('GET', f'/v2/app/manifests/{image[0]}').status == 200, 120, 'a pull')
+        bt.pull(bt.client(server), 'app', 'v2', bt.client(server).push_image('app', 'v2'))
 
     def test_uncached_blob_is_unavailable_and_not_missing(self):
         proxy = self.proxy()

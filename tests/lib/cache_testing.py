@@ -27,6 +27,11 @@ def listed(config_file, site):
     return {node['url'] for node in status(config_file)['cache_nodes'] if node['site'] == site}
 
 
+def field(**members):
+    """Returns the value of a header field of the cache protocol."""
+    return base64.urlsafe_b64encode(json.dumps(members).encode()).decode().rstrip('=')
+
+
 def basic(login):
     return {'Authorization': 'Basic ' + base64.b64encode(login.encode()).decode()}
 

@@ -1,10 +1,12 @@
 """Tests cache nodes in front of a single node. tests/cluster/cache_nodes_test.py has the tests with clusters."""
 import base64
+import concurrent.futures
 import http.client
 import itertools
 import json
 import os
 import signal
+import socket
 import threading
 
 import cache_testing as cache
@@ -12,15 +14,12 @@ import hansa_testing as ht
 import mirror_testing as mt
 import policy_testing as pt
 import store_proxy
+from cache_testing import field
 
 USERS = {'admin': 'word', 'ann': 'word'}
 ADMIN_POLICY = {'adminPolicy': {'users': ['admin'], 'actions': ht.ALL_ACTIONS}}
 BLOB_PATH = '/v2/_hansa/cache/blob'
 CUT_SHORT = (http.client.IncompleteRead, ConnectionError)
-
-
-def field(**members):
-    return base64.urlsafe_b64encode(json.dumps(members).encode()).decode().rstrip('=')
 
 
 def secret_of(credential):
@@ -69,6 +68,29 @@ class Case(ht.TestCase):
     def owner_first(self, nodes, path, content):
         self.assert_serves(nodes[0], path, content)
         return sorted(nodes, key=lambda node: not node.has(ht.sha256(content)))
+
+
+class HungStore(Case):
+    def test_requests_fail_soon_and_those_of_departed_clients_are_cancelled(self):
+        self.start_store()
+        node = self.start_node()
+        path, content = self.push(100_000)
+        self.assert_serves(node, path, content)
+        self.store.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(self.store.process.send_signal, signal.SIGCONT)
+        for _ in range(50):
+            with socket.create_connection(('127.0.0.1', node.port)) as departed:
+                departed.sendall(b'GET /v2/ HTTP/1.1\r\nHost: x\r\n\r\n')
+        requests = [('GET', '/v2/'), ('GET', path), ('POST', '/v2/app/blobs/uploads/')]
+        with concurrent.futures.ThreadPoolExecutor(len(requests)) as pool:
+            self.assertEqual([response.status for response in pool.map(lambda words: node.request(*words), requests)],
+                             [503] * 3)
+        self.assertEqual(node.metric('requests_total{code="499"}'), 50)
+        self.assertIn(b'none answers', node.request('GET', '/v2/').body)
+
+        self.store.process.send_signal(signal.SIGCONT)
+        ht.wait_for(lambda: node.request('GET', '/v2/').status == 200, cache.SECONDS, 'the node serves again')
+        self.assert_serves(node, path, content)
 
 
 class Content(Case):

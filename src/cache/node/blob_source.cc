@@ -9,10 +9,17 @@ constexpr io::Duration fill_queue_timeout = std::chrono::seconds(10);
 // An owner answers when the first bytes have arrived, and may have to fail over between store nodes for that.
 constexpr io::Duration owner_timeout = 2 * store_attempt_timeout;
 constexpr io::Duration peer_suspension = std::chrono::seconds(5);
+// Every attempt at a hung peer costs a client owner_timeout.
+constexpr io::Duration hung_peer_suspension = std::chrono::minutes(1);
 constexpr io::Duration wrong_bytes_suspension = std::chrono::minutes(10);
 constexpr std::size_t max_store_transfers = 3;  // Per blob.
 // Covers a stall and the attempts that follow it.
 constexpr io::Duration pass_through_timeout = std::chrono::minutes(3);
+
+io::Duration suspension_after(ErrorCode failure) {
+  if (failure == ErrorCode::invalid) return wrong_bytes_suspension;
+  return failure == ErrorCode::timeout ? hung_peer_suspension : peer_suspension;
+}
 
 // Joins the transfers of an origin into one stream.
 class ResumingBody final : public io::ByteSource {
@@ -118,8 +125,7 @@ io::Task<Result<void>> BlobSource::recover(Error error, blob::FetchStatus) {
   const bool refused = error.code == ErrorCode::precondition || error.code == ErrorCode::unauthenticated;
   if (at_owner()) {
     ++ports_.counters.peer_failures;
-    const io::Duration pause = error.code == ErrorCode::invalid ? wrong_bytes_suspension : peer_suspension;
-    if (!refused) ports_.site.suspend(owners_[failures_], ports_.clock.monotonic() + pause);
+    if (!refused) ports_.site.suspend(owners_[failures_], ports_.clock.monotonic() + suspension_after(error.code));
   } else if (refused || error.code == ErrorCode::unavailable || failures_ + 1 >= owners_.size() + max_store_transfers) {
     co_return error;  // StoreClient has already tried the other store nodes.
   }

@@ -81,6 +81,7 @@ io::Task<http::Response> CacheNode::handle(http::Request& request) {
   auto serve = from_peer ? proxy_.serve_peer(request) : proxy_.serve_client(request);
   auto served = co_await std::move(serve);
   http::Response response = served ? *std::move(served) : failure_response(std::move(served).error());
+  response.status = api::final_status(response.status, (co_await io::current_context()).cancelled());
   // The access log would show the grant of a peer.
   if (from_peer) co_return response;
   metrics_

@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "io/buffered_source.h"
+#include "io/scope.h"
 #include "io/wait.h"
 
 namespace hansa::cache {
@@ -13,6 +14,7 @@ namespace {
 constexpr io::Duration heartbeat_attempt_timeout = std::chrono::seconds(4);
 constexpr io::Duration heartbeat_timeout = std::chrono::seconds(15);
 constexpr io::Duration probe_interval = std::chrono::seconds(1);
+constexpr std::size_t max_running_probes = 256;
 constexpr std::size_t max_view_bytes = (max_site_nodes + max_known_stores) * max_url_bytes;
 
 }  // namespace
@@ -56,10 +58,16 @@ io::Task<void> Heartbeats::keep_beating() {
   }
 }
 
+// The probes overlap, so that a hung store node does not delay those of the others.
 io::Task<void> Heartbeats::keep_probing() {
+  io::TaskScope probes((co_await io::current_context()).executor());
   while (co_await io::sleep_for(probe_interval)) {
-    if (auto store = ports_.stores.next_to_probe()) co_await ports_.client.probe(*std::move(store));
+    for (Server& store : ports_.stores.next_to_probe()) {
+      if (probes.running() < max_running_probes)
+        probes.spawn("probe a store node", ports_.client.probe(std::move(store)));
+    }
   }
+  co_await probes.close();
 }
 
 }  // namespace hansa::cache

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "cache/protocol.h"
+#include "io/stall_timeout.h"
 #include "io/wait.h"
 
 namespace hansa::cache {
@@ -50,8 +51,18 @@ io::Task<Result<http::ClientResponse>> StoreClient::send_to(Server store, http::
   if (!request.target.starts_with(store.prefix + "/")) request.target.insert(0, store.prefix);
   request.headers.set(cache_header, credential_);
   HANSA_CO_TRY(auto response, co_await http_.send(store.address, std::move(request)));
+  stores_.note_response(store);
   HANSA_CO_CHECK(check_verdict(response, store));
   co_return response;
+}
+
+io::Task<Result<http::ClientResponse>> StoreClient::send_watched(Server store, http::ClientRequest request) {
+  const auto waiting = stores_.await(store);
+  io::StallLimit limit = [] { return store_silence_timeout; };
+  io::ProgressCounter responses = [this, &store] { return stores_.responses(store); };
+  auto response = co_await io::with_stall_timeout(std::move(limit), std::move(responses), send_to(store, request));
+  if (response || response.error().code != ErrorCode::timeout) co_return response;
+  co_return make_error(ErrorCode::timeout, store.url() + " does not answer");
 }
 
 io::Task<Result<http::ClientResponse>> StoreClient::send(std::string key, http::ClientRequest request,
@@ -61,22 +72,22 @@ io::Task<Result<http::ClientResponse>> StoreClient::send(std::string key, http::
   const auto body = request.body ? std::make_shared<WatchedBody>(std::move(request.body)) : nullptr;
   request.body = body;
   const StoreList::Order order = stores_.order(key);
-  std::string reason;
+  std::string reason = order.servers.empty() ? "none answers" : "";
   for (std::size_t i = 0; i < order.servers.size(); ++i) {
     const Server& store = order.servers[i];
     const bool has_alternative = reads && i + 1 < order.reachable;
-    auto attempt =
-        has_alternative ? io::with_deadline(attempt_timeout, send_to(store, request)) : send_to(store, request);
+    auto attempt = send_watched(store, request);
+    if (has_alternative) attempt = io::with_deadline(attempt_timeout, std::move(attempt));
     auto response = co_await std::move(attempt);
     if (response) {
-      stores_.set_reachable(store, true);
+      stores_.set_state(store, StoreList::State::reachable);
       if (response->status == 503 && has_alternative) continue;
       co_return response;
     }
     const ErrorCode code = response.error().code;
     if (code == ErrorCode::cancelled || code == ErrorCode::invalid || (body && body->failed)) co_return response;
     if (code == ErrorCode::unauthenticated) co_return response;
-    stores_.set_reachable(store, false);
+    stores_.set_state(store, code == ErrorCode::timeout ? StoreList::State::silent : StoreList::State::failing);
     if (reason.empty()) reason = response.error().message;
     if (!reads && (code != ErrorCode::unavailable || (body && body->begun))) break;
   }
@@ -88,7 +99,11 @@ io::Task<void> StoreClient::probe(Server store) {
   request.target = heartbeat_path;
   request.idempotent = true;
   const auto response = co_await io::with_deadline(store_attempt_timeout, send_to(store, std::move(request)));
-  if (response && response->status == 200) stores_.set_reachable(store, true);
+  if (response && response->status == 200) {
+    stores_.set_state(store, StoreList::State::reachable);
+  } else if (response || response.error().code != ErrorCode::timeout) {
+    stores_.end_silence(store);  // Requests then report its own error, such as a refused credential.
+  }
 }
 
 }  // namespace hansa::cache

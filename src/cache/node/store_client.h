@@ -14,6 +14,9 @@ namespace hansa::cache {
 
 // How long a read waits for one store node while another could be asked.
 inline constexpr io::Duration store_attempt_timeout = std::chrono::seconds(10);
+// A request may take minutes, as when a mirror fetches a blob. It fails once its store node has answered nothing, not
+// even a probe, for between one and two times this long.
+inline constexpr io::Duration store_silence_timeout = std::chrono::seconds(5);
 
 class StoreClient {
  public:
@@ -34,6 +37,8 @@ class StoreClient {
 
  private:
   io::Task<Result<http::ClientResponse>> send_to(Server store, http::ClientRequest request);
+  // Like send_to(), but fails with ErrorCode::timeout if the store node is silent.
+  io::Task<Result<http::ClientResponse>> send_watched(Server store, http::ClientRequest request);
 
   http::Client& http_;
   StoreList& stores_;

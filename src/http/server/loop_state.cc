@@ -109,11 +109,20 @@ Admission ServerState::record(Decision decision, const std::string& client) {
 }
 
 LoopState::LoopState(ServerState& s, io::asio::Loop& l, io::Executor& e)
-    : LoopContext(l, e, s.options.limits, s.options.traffic), server(s), acceptors(e), connections(e) {}
+    : LoopContext(l, e, s.options.limits, s.options.traffic, [this] { cancel_abandoned(); }),
+      server(s),
+      acceptors(e),
+      connections(e) {}
 
 void LoopState::wake_idle() {
   // An interrupted wait resumes through a posted handler, so no session is removed during this loop.
   for (Session* session : sessions_) session->drain();
+}
+
+void LoopState::cancel_abandoned() {
+  if (!limits.abandoned_timeout) return;
+  // As above, a cancelled task resumes through a posted handler.
+  for (Session* session : sessions_) session->cancel_if_abandoned();
 }
 
 std::string_view LoopState::date() {

@@ -92,6 +92,8 @@ class LoopState final : public LoopContext {
   void leave_session(Sessions::iterator entry) { sessions_.erase(entry); }
   // Wakes the idle connections, so that they notice `draining`.
   void wake_idle();
+  // Cancels the requests whose clients have left. See Limits::abandoned_timeout.
+  void cancel_abandoned();
 
   // Returns the value of the Date field, which is formatted at most once per second.
   std::string_view date();

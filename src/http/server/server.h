@@ -49,6 +49,9 @@ struct Limits {
   // The request body bytes that must arrive to restart transfer_timeout. This prevents a client from holding a
   // connection forever by sending one byte a minute. Time in which the handler is not reading does not count.
   std::size_t min_progress = 0;  // If 0, any byte restarts the timeout.
+  // How long a request may go on after its client has closed the connection, before its task is cancelled. The delay
+  // serves clients that close only their sending side. If absent, the request always runs to its end.
+  std::optional<io::Duration> abandoned_timeout = std::nullopt;
 };
 
 struct TlsFiles {

@@ -1,7 +1,10 @@
 #include "http/server/session.h"
 
+#include <poll.h>
+
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "http/server/response.h"
 #include "io/wait.h"
@@ -35,7 +38,29 @@ class RequestQuotaGuard {
   const std::string& client_;
 };
 
+bool has_hung_up(int descriptor) {
+  pollfd state{.fd = descriptor, .events = POLLRDHUP, .revents = 0};
+  return ::poll(&state, 1, 0) > 0;
+}
+
 }  // namespace
+
+// A context for one step of a request, which cancel_if_abandoned() cancels without ending the session's own task.
+class Session::Watched {
+ public:
+  Watched(Session& session, io::TaskContext& parent) : session_(session), context_(parent.executor(), &parent) {
+    session_.request_context_ = &context_;
+    session_.abandoned_deadline_ = no_deadline;
+  }
+  ~Watched() { session_.request_context_ = nullptr; }
+  Watched(const Watched&) = delete;
+  Watched& operator=(const Watched&) = delete;
+  io::TaskContext& context() { return context_; }
+
+ private:
+  Session& session_;
+  io::TaskContext context_;
+};
 
 io::Task<void> serve_session(LoopState& loop, Accepted accepted) {
   const bool admitted = accepted.admission == Admission::admitted;
@@ -69,6 +94,18 @@ Session::~Session() {
 
 void Session::drain() {
   if (idle_) channel_.stream.socket().interrupt(Wake::cancelled);
+}
+
+void Session::cancel_if_abandoned() {
+  if (request_context_ == nullptr || request_context_->cancelled()) return;
+  Socket& socket = channel_.stream.socket();
+  if (socket.waiting()) {
+    abandoned_deadline_ = no_deadline;
+  } else if (abandoned_deadline_ < loop_.idle_timer.now()) {
+    request_context_->cancel();
+  } else if (abandoned_deadline_ == no_deadline && has_hung_up(socket.descriptor())) {
+    abandoned_deadline_ = loop_.idle_timer.deadline(*channel_.limits().abandoned_timeout);
+  }
 }
 
 io::Task<void> Session::run() {
@@ -201,8 +238,9 @@ io::Task<std::expected<Head, Refusal>> Session::read_head(Request& request) {
 io::Task<Response> Session::call_handler(Request& request) {
   std::string failure;
   try {
+    Watched watched(*this, co_await io::current_context());
     auto answer = loop_.server.handler(request);
-    co_return co_await std::move(answer);
+    co_return co_await std::move(answer).in(watched.context());
   } catch (const std::exception& exception) {
     failure = exception.what();
   } catch (...) {
@@ -211,6 +249,12 @@ io::Task<Response> Session::call_handler(Request& request) {
   loop_.server.log.error("failed to handle a request because the handler threw an exception",
                          {{"path", request.path()}, {"error", failure}});
   co_return text_response(500, "the request could not be handled because of a bug");
+}
+
+// The source of a stream can stall, unlike a text or a file.
+io::Task<Result<void>> Session::send_stream(Response& response, ResponseContext facts) {
+  Watched watched(*this, co_await io::current_context());
+  co_return co_await send_response(loop_, channel_, response, facts).in(watched.context());
 }
 
 io::Task<bool> Session::exchange() {
@@ -242,7 +286,9 @@ io::Task<bool> Session::exchange() {
   const bool keep = head->keep_alive && !response.close && !loop_.draining && body.worth_draining(limit);
   const ResponseContext facts{.head = request.method == Method::head, .http10 = head->http10, .close = !keep};
   const bool closes = !keep || plan_body(response, facts).until_close;
-  const auto sent = co_await send_response(loop_, channel_, response, facts);
+  auto sending = std::holds_alternative<StreamBody>(response.body) ? send_stream(response, facts)
+                                                                   : send_response(loop_, channel_, response, facts);
+  const auto sent = co_await std::move(sending);
   if (!sent) {
     loop_.server.log.debug("failed to send a response", {{"path", request.path()}, {"error", describe(sent.error())}});
     end_ = End::reset;

@@ -3,6 +3,7 @@
 
 #include "http/protocol/head.h"
 #include "http/server/loop_state.h"
+#include "http/server/response.h"
 #include "http/transport/body.h"
 #include "http/transport/channel.h"
 
@@ -38,10 +39,13 @@ class Session {
   io::Task<void> run();
   // Wakes the session if it is idle, so that it notices that the server is draining.
   void drain();
+  // Cancels the running request once its client has been gone for Limits::abandoned_timeout. Call it on every tick.
+  void cancel_if_abandoned();
   // Returns the client against whose limits the connection counts. It is empty after an exemption.
   const std::string& network() const { return network_; }
 
  private:
+  class Watched;
   enum class End : std::uint8_t {
     close,   // Close immediately. The client expects no more data.
     linger,  // The client may still be sending. Let it read the response before closing.
@@ -58,6 +62,7 @@ class Session {
   io::Task<bool> exchange();
   io::Task<std::expected<Head, Refusal>> read_head(Request& request);
   io::Task<Response> call_handler(Request& request);
+  io::Task<Result<void>> send_stream(Response& response, ResponseContext facts);
   io::Task<void> refuse(Refusal refusal);
   io::Task<void> linger();
 
@@ -67,6 +72,9 @@ class Session {
   Connection peer_;
   std::string network_;
   std::shared_ptr<TlsContext> verified_by_;  // The context that verified peer_.certificate. Null if that is null.
+  // Set while the request may wait for something other than this connection, and so would not notice its end.
+  io::TaskContext* request_context_ = nullptr;
+  Tick abandoned_deadline_ = no_deadline;
   std::uint64_t answered_ = 0;
   std::uint32_t pipelined_ = 0;  // Pipelined requests served without waiting.
   End end_ = End::close;
