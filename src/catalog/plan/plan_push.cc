@@ -146,16 +146,29 @@ Result<void> check_references(const Planning& planning, const ManifestPut& put) 
   return {};
 }
 
-// Compares only with content of the same repository, because the error would reveal what other repositories contain.
+// Returns the size of content that the repository has, or nullopt. Other repositories are not consulted for content
+// that it lacks, because the error would reveal what they contain.
+//
+// A layer that was pushed as a manifest has no record of its own once that manifest is deleted. Its size is then the
+// one in the earlier references, each of which has passed check_sizes().
+Result<std::optional<std::uint64_t>> known_size(const Planning& planning, const oci::RepositoryName& name,
+                                                const oci::Digest& digest) {
+  HANSA_TRY(const auto blob, planning.view.blob(name, digest));
+  if (blob) return std::optional(blob->size);
+  HANSA_TRY(const bool kept_by_tombstone, planning.view.satisfies_push(name, digest));
+  if (!kept_by_tombstone) return std::optional<std::uint64_t>();
+  HANSA_TRY(const std::uint64_t size, planning.view.size_of(digest));
+  return std::optional(size);
+}
+
 Result<void> check_sizes(const Planning& planning, const ManifestPut& put) {
   for (const auto* descriptors : {&put.manifest->blobs, &put.manifest->foreign, &put.manifest->children}) {
     for (const oci::Descriptor& descriptor : *descriptors) {
-      HANSA_TRY(const auto blob, planning.view.blob(put.repository, descriptor.digest));
-      // Without a link or a manifest record, the size is only what another manifest declares.
-      if (!blob || (!blob->linked && !blob->manifest) || blob->size == descriptor.size) continue;
+      HANSA_TRY(const auto size, known_size(planning, put.repository, descriptor.digest));
+      if (!size || *size == descriptor.size) continue;
       return make_error(ErrorCode::invalid, Subject::manifest,
                         "the manifest declares " + std::to_string(descriptor.size) + " bytes for " +
-                            descriptor.digest.text() + ", which has " + std::to_string(blob->size) +
+                            descriptor.digest.text() + ", which has " + std::to_string(*size) +
                             "; correct the size in the descriptor");
     }
   }
