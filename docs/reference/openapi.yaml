@@ -498,6 +498,7 @@ components:
         expirationDate: {type: string, format: date-time, description: '0001-01-01T00:00:00Z means never.'}
         lastUsed: {type: string, format: date-time}
         isExpired: {type: boolean}
+        suspended: {type: boolean, description: Present while a restore has suspended the key.}
         creatorUa: {type: string}
         generatedBy: {type: string}
     ClusterStatus:

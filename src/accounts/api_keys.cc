@@ -160,7 +160,7 @@ io::Task<Result<std::size_t>> ApiKeys::add_imported(std::string user, std::vecto
 io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::read_key(const ReadPoint& point, std::string id) {
   using Found = Credential<ApiKeyRecord>;
   HANSA_CO_TRY(auto key, co_await reader_.read<ApiKeyRecord>(point, keys::api_key(id)));
-  if (key == nullptr || key->expired_at(unix_ms(catalog_.wall_time()))) co_return Found{};
+  if (key == nullptr || key->suspended || key->expired_at(unix_ms(catalog_.wall_time()))) co_return Found{};
   HANSA_CO_TRY(auto owner, co_await reader_.read<UserRecord>(point, keys::user(key->user)));
   co_return owner == nullptr ? Found{} : Found{std::move(key), std::move(owner), point.passed()};
 }

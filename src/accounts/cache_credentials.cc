@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "accounts/stored.h"
+#include "accounts/suspension.h"
 #include "accounts/times.h"
 #include "base/bytes.h"
 #include "catalog/plan/format_plan.h"
@@ -108,6 +109,15 @@ io::Task<Result<void>> CacheCredentials::revoke(std::string id) {
   co_return Result<void>{};
 }
 
+io::Task<Result<void>> CacheCredentials::enable(std::string id) {
+  if (!id.empty()) {
+    HANSA_CO_TRY(const auto enabled, co_await enable_cache_credentials(catalog_, std::move(id)));
+    if (!enabled.empty()) co_return Result<void>{};
+  }
+  co_return make_error(ErrorCode::not_found, Subject::request,
+                       "no suspended cache credential has this id; see hansa cache list");
+}
+
 CacheCredentials::Checked CacheCredentials::find(std::string credential, std::string client, bool recent) {
   const auto refusal = [] {
     return make_error(ErrorCode::denied, Subject::request,
@@ -128,6 +138,10 @@ CacheCredentials::Checked CacheCredentials::find(std::string credential, std::st
   }
   const std::string hash = hash_of_cache_secret(credential.substr(id.size() + 1));
   if (record == nullptr || !crypto::equal_in_constant_time(record->hash, hash)) co_return refusal();
+  if (record->suspended) {
+    co_return make_error(ErrorCode::denied, Subject::request,
+                         "a restore has suspended the credential of the cache node; see hansa cache enable");
+  }
   co_return record;
 }
 

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "accounts/suspension.h"
 #include "accounts/times.h"
 #include "catalog/records/record_json.h"
 
@@ -33,6 +34,7 @@ nlohmann::json description_of(const ApiKeyRecord& key, std::int64_t now_ms) {
                          {"uuid", key.id},
                          {"user", key.user},
                          {"origin", key.origin}};
+  if (key.suspended) json["suspended"] = true;
   if (!key.parent.empty()) json["parent"] = key.parent;
   if (!key.zot_scopes.empty()) json["zotScopes"] = key.zot_scopes;
   return json;
@@ -85,6 +87,12 @@ io::Task<Result<std::string>> Management::revoke(CredentialKind kind, Selection 
   HANSA_CO_TRY(const auto api_keys, co_await std::move(task));
   for (const ApiKeyRecord& key : api_keys) record("api_key_revoked", actor, key.id, key.user);
   co_return revoked_text(api_keys.size());
+}
+
+io::Task<Result<std::string>> Management::enable_keys(Selection selection, Actor actor) {
+  HANSA_CO_TRY(const auto ids, co_await enable_api_keys(accounts_.catalog(), selection.id, selection.user));
+  for (const std::string& id : ids) record("api_key_enabled", actor, id, selection.user);
+  co_return nlohmann::json{{"enabled", ids.size()}}.dump();
 }
 
 io::Task<Result<std::string>> Management::create_api_key(KeyRequest request, std::string address) {

@@ -38,6 +38,8 @@ class Management {
   io::Task<Result<std::string>> list(CredentialKind kind, ListQuery query, std::string current = {});
   // Returns {"revoked": number}. Fails with invalid if the selection is empty.
   io::Task<Result<std::string>> revoke(CredentialKind kind, Selection selection, Actor actor);
+  // Enables the suspended API keys of the selection, or all if it is empty. Returns {"enabled": number}.
+  io::Task<Result<std::string>> enable_keys(Selection selection, Actor actor);
   // Returns the key's description, and its secret as "apiKey".
   io::Task<Result<std::string>> create_api_key(KeyRequest request, std::string address);
 

@@ -53,6 +53,7 @@ void for_fields(Is<ApiKeyRecord> auto& record, auto field) {
   field("scopes", record.scopes);
   field("zotScopes", record.zot_scopes);
   field("imported", record.imported);
+  field("suspended", record.suspended);
   field("created", record.created_ms);
   field("expires", record.expires_ms);
   field("used", record.last_used_ms);
@@ -71,6 +72,7 @@ void for_fields(Is<CacheCredentialRecord> auto& record, auto field) {
   field("hash", record.hash);
   field("site", record.site);
   field("trusted", record.trusted);
+  field("suspended", record.suspended);
   field("created", record.created_ms);
 }
 

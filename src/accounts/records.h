@@ -77,6 +77,7 @@ struct ApiKeyRecord : catalog::RecordBase {
   std::shared_ptr<const ScopePolicy> policy;  // Compiled from `scopes` by the decoder. Null if there are none.
   std::vector<std::string> zot_scopes;        // Free text from zot, which is only shown.
   bool imported = false;
+  bool suspended = false;  // See suspension.h.
   std::int64_t created_ms = 0;
   std::int64_t expires_ms = 0;    // 0 means never.
   std::int64_t last_used_ms = 0;  // 0 means never.
@@ -103,7 +104,8 @@ struct CacheCredentialRecord : catalog::RecordBase {
   std::string id;
   std::string hash;  // The SHA-256 of the secret, in hexadecimal.
   std::string site;
-  bool trusted = false;  // The cache nodes may vouch for the addresses and certificates of their clients.
+  bool trusted = false;    // The cache nodes may vouch for the addresses and certificates of their clients.
+  bool suspended = false;  // See suspension.h.
   std::int64_t created_ms = 0;
 };
 

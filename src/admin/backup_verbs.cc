@@ -13,12 +13,14 @@
 
 #include "admin/admin_socket.h"
 #include "admin/descriptor.h"
+#include "io/buffered_source.h"
 #include "io/wait.h"
 
 namespace hansa::admin {
 namespace {
 
 constexpr std::string_view data_prefix = "data ";
+constexpr std::string_view size_request = "size ";  // Followed by the entry of a blob.
 constexpr std::size_t frame_bytes = 256 * KiB;
 constexpr std::size_t max_frame_line = 8 * KiB;
 // A client reads on in a snapshot only when it has copied the blobs of the last part, which can take hours.
@@ -79,9 +81,16 @@ io::Task<Result<void>> send_requested(int connection, std::string request, backu
   }
   request += '\n';
   std::string_view text = request;
+  const bool only_size = text.starts_with(size_request);
+  if (only_size) text.remove_prefix(size_request.size());
   HANSA_CO_TRY(const auto entry, backup::take_entry(text));
   const auto* blob = entry ? std::get_if<backup::BlobEntry>(&*entry) : nullptr;
   if (blob == nullptr) co_return make_error(ErrorCode::invalid, "the request names no blob");
+  if (only_size) {
+    HANSA_CO_TRY(const std::uint64_t size, co_await source.stored_size(*blob));
+    io::BufferedSource digits(std::to_string(size));
+    co_return co_await send_stream(connection, digits, max_frame_line);
+  }
   HANSA_CO_TRY(const auto content, co_await source.open_blob(*blob));
   co_return co_await send_stream(connection, *content, blob->size);
 }
@@ -140,13 +149,23 @@ class ServerSource final : public backup::Source {
 
   io::Task<Result<backup::Stream>> open_snapshot() override { return request(std::string(snapshot_request)); }
 
-  io::Task<Result<backup::Stream>> open_blob(backup::BlobEntry blob) override {
-    std::string line = backup::encode_entry(blob);
-    line.pop_back();
-    return request(std::move(line));
+  io::Task<Result<backup::Stream>> open_blob(backup::BlobEntry blob) override { return request(line_of(blob)); }
+
+  io::Task<Result<std::uint64_t>> stored_size(backup::BlobEntry blob) override {
+    HANSA_CO_TRY(backup::Stream answer, co_await request(std::string(size_request) + line_of(blob)));
+    HANSA_CO_TRY(const std::string digits, co_await io::read_to_end(std::move(answer), max_frame_line));
+    std::uint64_t size = 0;
+    std::from_chars(digits.data(), digits.data() + digits.size(), size);
+    co_return size;
   }
 
  private:
+  static std::string line_of(const backup::BlobEntry& blob) {
+    std::string line = backup::encode_entry(blob);
+    line.pop_back();
+    return line;
+  }
+
   io::Task<Result<backup::Stream>> request(std::string text) {
     auto connect = [this, &text] { return open_request(root_, std::string(read_verb) + text); };
     auto connection = co_await io::blocking(io::Pool::disk, std::move(connect));

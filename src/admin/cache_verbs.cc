@@ -15,6 +15,7 @@ nlohmann::json cache_credential_json(const accounts::CacheCredentialRecord& reco
   return {{"id", record.id},
           {"site", record.site},
           {"trusted", record.trusted},
+          {"suspended", record.suspended},
           {"createdAt", accounts::format_time(record.created_ms)}};
 }
 
@@ -53,6 +54,11 @@ io::Task<Result<std::string>> answer_cache(CacheVerbPorts ports, std::string req
     const std::string id = cluster::text_in(json, "id").value_or("");
     HANSA_CO_CHECK(co_await ports.credentials.revoke(id));
     ports.audit.record({.action = "cache_credential_revoked", .client = "admin socket", .object = id});
+    answer["id"] = id;
+  } else if (verb == "enable") {
+    const std::string id = cluster::text_in(json, "id").value_or("");
+    HANSA_CO_CHECK(co_await ports.credentials.enable(id));
+    ports.audit.record({.action = "cache_credential_enabled", .client = "admin socket", .object = id});
     answer["id"] = id;
   } else {
     co_return make_error(ErrorCode::invalid, "this server does not know the request; it may run an older version");

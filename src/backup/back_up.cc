@@ -1,9 +1,11 @@
 #include "backup/back_up.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
+#include <map>
+#include <optional>
 #include <ranges>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -19,6 +21,9 @@ namespace {
 constexpr std::size_t lookups_in_flight = 32;
 constexpr std::size_t copies_in_flight = 8;
 constexpr io::Duration copy_queue_limit = std::chrono::hours(7 * 24);
+constexpr std::size_t max_listed_blobs = 8'000'000;  // Further ones cost a request each.
+// A bucket takes memory in proportion to the size of an upload, so a larger size is confirmed before the copy.
+constexpr std::uint64_t max_unconfirmed_size = 64 * 1024 * MiB;
 constexpr int max_passes = 5;
 constexpr io::Duration pass_pause = std::chrono::seconds(2);
 constexpr unsigned records_per_segment = 2048;  // On average.
@@ -30,42 +35,107 @@ bool ends_segment(const RecordEntry& record) {
   return (std::to_integer<unsigned>(hash[0]) << 8U | std::to_integer<unsigned>(hash[1])) % records_per_segment == 0;
 }
 
-// Copies the blobs that a destination lacks.
-class BlobCopier {
+// The blobs that a destination had when the backup began, in 16 bytes each. It may lack some of them.
+class ListedBlobs {
  public:
-  BlobCopier(const BackupPorts& ports, BackupReport& report) : ports_(ports), report_(report) {}
-
-  io::Task<Result<void>> copy_all(std::vector<BlobEntry> blobs) {
-    std::set<oci::Digest> seen;
-    jobs::Step step = [this, &blobs, &seen](std::size_t i) -> io::Task<Result<void>> {
-      if (seen.insert(blobs[i].digest).second) co_return co_await copy_if_absent(blobs[i]);
-      ports_.progress.advance(blobs[i].size);
-      co_return Result<void>{};
+  io::Task<Result<void>> load(Storage& storage) {
+    Storage::VisitFile add = [this](const std::string& key, std::uint64_t size) {
+      if (fingerprints_.size() < max_listed_blobs) fingerprints_.push_back(fingerprint_of(key, size));
     };
-    co_return co_await jobs::run_parallel(blobs.size(), lookups_in_flight, std::move(step));
+    HANSA_CO_CHECK(co_await storage.list_sizes(std::string(blobs_prefix), std::move(add)));
+    std::ranges::sort(fingerprints_);
+    co_return Result<void>{};
+  }
+  bool contains(const BlobEntry& blob) const {
+    return std::ranges::binary_search(fingerprints_, fingerprint_of(blob_key(blob.digest), blob.size));
   }
 
  private:
-  io::Task<Result<void>> copy_if_absent(const BlobEntry& blob) {
-    Storage& storage = ports_.destination.storage();
-    const auto stored = co_await storage.size(blob_key(blob.digest));
-    if (!stored && stored.error().code != ErrorCode::not_found) co_return stored.error();
-    if (stored && *stored == blob.size) {
-      ports_.progress.advance(blob.size);
-      co_return Result<void>{};
+  using Fingerprint = std::array<std::byte, 16>;
+  static Fingerprint fingerprint_of(const std::string& key, std::uint64_t size) {
+    const auto digest = oci::Digest::compute(oci::Algorithm::sha256, as_bytes(key + " " + std::to_string(size)));
+    Fingerprint fingerprint{};
+    std::ranges::copy(digest.hash().first(fingerprint.size()), fingerprint.begin());
+    return fingerprint;
+  }
+
+  std::vector<Fingerprint> fingerprints_;
+};
+
+// Copies the blobs that a destination lacks.
+class BlobCopier {
+ public:
+  BlobCopier(const BackupPorts& ports, const ListedBlobs& listed, BackupReport& report)
+      : ports_(ports), listed_(listed), report_(report) {}
+
+  // One digest has an entry for each repository. An entry that cannot be read does not stand for the others.
+  io::Task<Result<void>> copy_all(std::vector<BlobEntry> blobs) {
+    std::map<oci::Digest, std::vector<BlobEntry>> by_digest;
+    std::vector<const std::vector<BlobEntry>*> groups;
+    for (BlobEntry& blob : blobs) {
+      auto& group = by_digest[blob.digest];
+      if (group.empty()) groups.push_back(&group);
+      group.push_back(std::move(blob));
     }
+    jobs::Step step = [this, &groups](std::size_t i) { return copy_from_any(*groups[i]); };
+    co_return co_await jobs::run_parallel(groups.size(), lookups_in_flight, std::move(step));
+  }
+
+ private:
+  // An error of the source, after which the backup continues. Errors of the destination end it.
+  using SourceFailure = std::optional<Error>;
+
+  io::Task<Result<void>> copy_from_any(const std::vector<BlobEntry>& entries) {
+    bool present = false;
+    for (const BlobEntry& blob : entries) {
+      if (present) {
+        ports_.progress.advance(blob.size);
+        continue;
+      }
+      HANSA_CO_TRY(SourceFailure failure, co_await copy_if_absent(blob));
+      present = !failure;
+      if (failure) HANSA_CO_CHECK(note_missing(blob, *std::move(failure)));
+    }
+    if (present) report_.missing.erase(entries.front().digest);
+    co_return Result<void>{};
+  }
+
+  // The size in an entry can be what a client declared, so the source is asked for the stored size at the first doubt.
+  io::Task<Result<SourceFailure>> copy_if_absent(BlobEntry blob) {
+    if (listed_.contains(blob)) co_return skip(blob);
+    const auto held = co_await ports_.destination.storage().size(blob_key(blob.digest));
+    if (!held && held.error().code != ErrorCode::not_found) co_return held.error();
+    if (held && *held == blob.size) co_return skip(blob);
+    SourceFailure failure;
+    if (!held && blob.size <= max_unconfirmed_size) {
+      HANSA_CO_TRY(failure, co_await copy(blob));
+      if (!failure) co_return failure;
+    }
+    const auto stored = co_await ports_.source.stored_size(blob);
+    if (failure && (!stored || *stored == blob.size)) co_return failure;
+    if (!stored) co_return SourceFailure(stored.error());
+    if (held && *held == *stored) co_return skip(blob);
+    blob.size = *stored;
+    co_return co_await copy(blob);
+  }
+
+  SourceFailure skip(const BlobEntry& blob) {
+    ports_.progress.advance(blob.size);
+    return std::nullopt;
+  }
+
+  io::Task<Result<SourceFailure>> copy(const BlobEntry& blob) {
     HANSA_CO_TRY(const auto permit, co_await copies_.take(copy_queue_limit));
     auto opened = co_await ports_.source.open_blob(blob);
-    if (!opened) co_return note_missing(blob, opened.error());
+    if (!opened) co_return SourceFailure(opened.error());
     VerifiedStream content(*std::move(opened), blob.digest, blob.size,
                            [this](std::size_t bytes) { ports_.progress.advance(bytes); });
-    auto put = co_await storage.put(blob_key(blob.digest), content, blob.size);
-    if (content.failure()) co_return note_missing(blob, *content.failure());
-    if (!put) co_return put;
-    report_.missing.erase(blob.digest);
+    const auto put = co_await ports_.destination.storage().put(blob_key(blob.digest), content, blob.size);
+    if (content.failure()) co_return content.failure();
+    if (!put) co_return put.error();
     ++report_.copied_blobs;
     report_.copied_bytes += blob.size;
-    co_return put;
+    co_return SourceFailure();
   }
 
   Result<void> note_missing(const BlobEntry& blob, Error error) {
@@ -79,6 +149,7 @@ class BlobCopier {
   }
 
   const BackupPorts& ports_;
+  const ListedBlobs& listed_;
   BackupReport& report_;
   io::Semaphore copies_{"copies of blobs", copies_in_flight};
 };
@@ -86,8 +157,8 @@ class BlobCopier {
 // Copies one snapshot and its blobs, a segment at a time.
 class SnapshotCopier {
  public:
-  SnapshotCopier(const BackupPorts& ports, BackupReport& report)
-      : ports_(ports), generation_(report.generation), blob_copier_(ports, report) {}
+  SnapshotCopier(const BackupPorts& ports, const ListedBlobs& listed, BackupReport& report)
+      : ports_(ports), generation_(report.generation), blob_copier_(ports, listed, report) {}
 
   io::Task<Result<void>> run() {
     ports_.progress.begin("reading the metadata", 0);
@@ -152,9 +223,11 @@ class SnapshotCopier {
 // A blob that cannot be read was either collected after the snapshot, and a new snapshot no longer needs it, or it is
 // lost. Each pass copies only what the earlier ones have not, so the passes get shorter.
 io::Task<Result<void>> copy_until_settled(const BackupPorts& ports, BackupReport& report) {
+  ListedBlobs listed;
+  HANSA_CO_CHECK(co_await listed.load(ports.destination.storage()));
   for (int pass = 1;; ++pass) {
     const auto before = std::exchange(report.missing, {});
-    SnapshotCopier copier(ports, report);
+    SnapshotCopier copier(ports, listed, report);
     HANSA_CO_CHECK(co_await copier.run());
     const bool lost = std::ranges::equal(std::views::keys(before), std::views::keys(report.missing));
     if (report.missing.empty() || lost || pass == max_passes) co_return Result<void>{};

@@ -37,6 +37,7 @@ class UnprotectedSource final : public Source {
     co_return Stream(std::make_shared<io::BufferedSource>(std::move(all)));
   }
   io::Task<Result<Stream>> open_blob(BlobEntry blob) override { return source_.open_blob(std::move(blob)); }
+  io::Task<Result<std::uint64_t>> stored_size(BlobEntry blob) override { return source_.stored_size(std::move(blob)); }
 
  private:
   Source& source_;
@@ -65,7 +66,7 @@ class BackupTest : public ::testing::Test {
   Result<void> restore_into(Fixture& to, const std::string& plane, const VerifiedGeneration& generation) {
     RestorePorts ports{*to.node, to.random, progress_};
     if (plane == "bucket") ports.bucket_routes.emplace();
-    return to.run(restore(ports, destination_, generation, AfterRestore::serve));
+    return to.run(restore(ports, destination_, generation, AfterRestore::serve, Credentials::keep));
   }
   std::unique_ptr<Fixture> restored(const std::string& plane = "disk") {
     auto to = std::make_unique<Fixture>(options_of(plane, true), 2);
@@ -153,6 +154,48 @@ TEST_P(BackupPlaneTest, ContentMovesToTheOtherKindOfStorageAndDeletedContentStay
   EXPECT_EQ(tag(*to).pushed_by, "alice");
   EXPECT_EQ(tag(*to).pushed_ms, tag(from).pushed_ms);
   to->push_image("team/app", "new", {"one", "four"});
+}
+
+// An import accepts wrong sizes, and a mount passes one on.
+TEST_P(BackupPlaneTest, WrongSizeInOneRepositorySpoilsNeitherTheBackupNorAnotherImage) {
+  Fixture from(options_of(GetParam()));
+  const std::string image = from.push_image("public", "v1", {"layer"});
+  const std::vector<std::pair<std::string, std::uint64_t>> claims = {
+      {"a", 0}, {"b", image.size() + 1}, {"c", std::uint64_t{1} << 60U}, {"z", image.size() - 1}};
+  for (const auto& [repository, size] : claims) {
+    from.push_image(repository, "", {});
+    catalog::LinkRecord link;
+    link.size = size;
+    const meta::Put put{catalog::keys::link(name(repository), digest(image)), catalog::encode(link)};
+    ASSERT_TRUE(from.run(from.node->metadata().commit({"op-" + repository, {}, {put}, {}})));
+  }
+  for (const bool first : {true, false}) {
+    const auto report = back_up_from(from);
+    ASSERT_TRUE(report) << describe(report.error());
+    EXPECT_TRUE(report->missing.empty());
+    EXPECT_EQ(report->copied_blobs > 0, first);
+    EXPECT_TRUE(verified(from)->damaged.empty());
+  }
+  EXPECT_EQ(restored(GetParam())->pull("public", "v1"), image);
+}
+
+TEST_F(BackupTest, UnchangedBackupToABucketSendsNoRequestPerBlob) {
+  Fixture from(options_of("disk"));
+  from.push_image("app", "v1", {"one", "two"});
+  ASSERT_TRUE(back_up_from(from));
+  bucket_.before = [](std::string, std::string key) -> io::Task<Result<void>> {
+    EXPECT_NE(key, blob_key(digest("one")));
+    co_return Result<void>{};
+  };
+  EXPECT_EQ(back_up_from(from)->copied_blobs, 0U);
+}
+
+TEST_F(BackupTest, RecordOfAKindWithoutABackupRuleCannotBeWritten) {
+  Fixture node(options_of("disk"));
+  catalog::Planner plan = [](const catalog::Planning& planning) -> Result<catalog::Plan> {
+    return catalog::Plan{meta::Commit{planning.operation, {}, {{"account/new-kind/1", "{}"}}, {}}, std::nullopt};
+  };
+  EXPECT_TRUE(fails_with(node.run(node.node->catalog().submit(plan)), ErrorCode::internal));
 }
 
 TEST_P(BackupPlaneTest, InterruptedRestoreIsNotServedAndCanBeRepeatedWithAnotherGeneration) {

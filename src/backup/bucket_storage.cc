@@ -52,6 +52,16 @@ class BucketStorage final : public Storage {
     co_return Result<void>{};
   }
 
+  io::Task<Result<void>> list_sizes(std::string prefix, VisitFile visit) override {
+    std::string token;
+    do {
+      HANSA_CO_TRY(auto page, co_await bucket_.list(prefix, token));
+      for (const object_store::ObjectInfo& object : page.items) visit(object.key, object.size);
+      token = std::move(page.next);
+    } while (!token.empty());
+    co_return Result<void>{};
+  }
+
   io::Task<Result<bool>> is_empty() override {
     // Consoles create an object without a name for each new directory.
     const auto is_file = [](const object_store::ObjectInfo& object) { return !object.key.empty(); };

@@ -103,6 +103,11 @@ class NodeSource final : public Source {
     co_return Stream(std::make_shared<blob::ReaderBody>(std::move(reader), 0));
   }
 
+  io::Task<Result<std::uint64_t>> stored_size(BlobEntry blob) override {
+    HANSA_CO_TRY(const auto reader, co_await node_.components().plane.open(blob.repository, blob.digest));
+    co_return reader->size();
+  }
+
  private:
   // The file lets the read transaction end long before the reader has copied all blobs (T7).
   io::Task<Result<Contents>> buffer_snapshot(std::string path, std::unique_ptr<io::File>& file) {

@@ -1,28 +1,15 @@
 #include "backup/record_rules.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "accounts/records.h"
+#include "accounts/suspension.h"
 #include "catalog/records/backup_records.h"
 #include "catalog/records/format_record.h"
+#include "catalog/records/record_kinds.h"
 
 namespace hansa::backup {
 namespace {
-
-// An item that ends with '/' is a prefix. docs/design/commit-table.md describes the records.
-constexpr std::string_view excluded_keys[] = {
-    // The metadata store and its members.
-    "head", "tick", "restore", "layout", "addresses", "bucket-cluster", "node/", "alive/", "holds/", "seat/", "folded/",
-    "reader/",
-    // Where the blobs are in a bucket.
-    "object/", "trash/", "horizon", "scrubbed", "adoption/", "adopted/",
-    // Work in progress.
-    "task/", "in/", "quota/", "sync/", "incomplete/", "pending/", "event/", "event-progress",
-    // Deleted content.
-    "grave/", "expired/",
-    // Logins. The signing keys depend on the secret of the deployment.
-    accounts::keys::session_prefix, accounts::keys::signing_keys};
 
 template <class Record>
 Result<RestoredRecord> with_rank(Result<Record> record, std::uint64_t revision, std::uint64_t rank_base) {
@@ -49,16 +36,39 @@ Result<RestoredRecord> without_sessions(const RecordEntry& record) {
   return RestoredRecord{.value = record.value};
 }
 
+Result<RestoredRecord> restored_credential(const RecordEntry& record, Credentials credentials) {
+  if (credentials == Credentials::keep) return RestoredRecord{.value = record.value};
+  HANSA_TRY(auto suspended, accounts::suspended_credential(record.key, record.value));
+  return RestoredRecord{.value = std::move(suspended)};
+}
+
+Result<RestoredRecord> settings_of_layout(const RecordEntry& record) {
+  HANSA_TRY(const auto layout, catalog::decode_layout(record.value));
+  if (layout.replicas == catalog::all_replicas) return RestoredRecord{};
+  return RestoredRecord{.replicas = layout.replicas};
+}
+
+catalog::InBackup rule_of(std::string_view key) {
+  return catalog::backup_rule_of(key).value_or(catalog::InBackup::data);
+}
+
 }  // namespace
 
 bool is_backed_up(std::string_view key) {
-  return std::ranges::none_of(excluded_keys, [key](std::string_view excluded) {
-    return excluded.ends_with('/') ? key.starts_with(excluded) : key == excluded;
-  });
+  return rule_of(key) != catalog::InBackup::omitted;
 }
 
-Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t rank_base) {
-  if (!is_backed_up(record.key)) return RestoredRecord{};
+bool is_restored(std::string_view key) {
+  return is_backed_up(key) && rule_of(key) != catalog::InBackup::settings;
+}
+
+Result<RestoredRecord> restored_record(const RecordEntry& record, std::uint64_t rank_base, Credentials credentials) {
+  switch (rule_of(record.key)) {
+    case catalog::InBackup::omitted: return RestoredRecord{};
+    case catalog::InBackup::settings: return settings_of_layout(record);
+    case catalog::InBackup::credential: return restored_credential(record, credentials);
+    case catalog::InBackup::data: break;
+  }
   if (record.key == catalog::format_key) {
     HANSA_TRY(const auto format, catalog::decode_format(record.value));
     HANSA_CHECK(catalog::check_format("the registry in the backup", format.number));

@@ -7,6 +7,7 @@
 
 #include "backup/record_rules.h"
 #include "catalog/plan/addresses.h"
+#include "catalog/plan/placement_plan.h"
 #include "catalog/plan/plan_parts.h"
 #include "catalog/query/objects.h"
 #include "catalog/records/backup_records.h"
@@ -27,7 +28,7 @@ constexpr std::size_t bytes_per_commit = 256 * KiB;
 constexpr io::Duration registration_poll_interval = std::chrono::milliseconds(500);
 
 bool is_registry_data(const meta::KeyValue& record) {
-  return is_backed_up(record.key) && record.key != catalog::format_key;
+  return is_restored(record.key) && record.key != catalog::format_key;
 }
 
 Result<void> check_empty(catalog::Snapshot& view, bool on_bucket) {
@@ -72,7 +73,8 @@ class RecordRestorer {
     co_return co_await remove_earlier_records();
   }
 
-  io::Task<Result<void>> put(const std::vector<RecordEntry>& records, std::uint64_t rank_base) {
+  io::Task<Result<void>> put(const std::vector<RecordEntry>& records, std::uint64_t rank_base,
+                             Credentials credentials) {
     std::vector<meta::Put> batch;
     std::size_t bytes = 0;
     const Edit put_batch = [&batch](const catalog::Planning&, catalog::Draft& draft) -> Result<void> {
@@ -80,7 +82,7 @@ class RecordRestorer {
       return {};
     };
     for (const RecordEntry& record : records) {
-      HANSA_CO_TRY(auto restored, restored_record(record, rank_base));
+      HANSA_CO_TRY(auto restored, restored_record(record, rank_base, credentials));
       if (!restored.value) continue;
       const std::size_t size = record.key.size() + restored.value->size();
       if (batch.size() == records_per_commit || bytes + size > bytes_per_commit) {
@@ -92,6 +94,15 @@ class RecordRestorer {
       batch.push_back({.key = record.key, .value = *std::move(restored.value)});
     }
     co_return co_await commit(put_batch, Then::go_on);
+  }
+
+  // The other members join later, so too few members are no error.
+  io::Task<Result<void>> set_replicas(std::uint64_t replicas) {
+    catalog::Planner plan = [replicas](const catalog::Planning& planning) {
+      return catalog::plan_set_replicas(planning, replicas, catalog::TooFewMembers::accept);
+    };
+    HANSA_CO_CHECK(co_await catalog_.submit(std::move(plan)));
+    co_return Result<void>{};
   }
 
   // The download counts hold times of the GC clock, so it continues from the backup. All ages begin now.
@@ -244,7 +255,7 @@ io::Task<Result<void>> await_empty_registry(RestorePorts ports) {
 }
 
 io::Task<Result<void>> restore(RestorePorts ports, Destination& from, const VerifiedGeneration& verified,
-                               AfterRestore after) {
+                               AfterRestore after, Credentials credentials) {
   const Generation& generation = verified.generation;
   RecordRestorer records(ports);
   BlobRestorer blobs(ports, from.storage(), verified);
@@ -254,7 +265,10 @@ io::Task<Result<void>> restore(RestorePorts ports, Destination& from, const Veri
   for (const oci::Digest& digest : generation.segments) {
     HANSA_CO_TRY(const Segment segment, co_await from.read_segment(digest));
     HANSA_CO_CHECK(co_await blobs.put(segment.blobs));
-    HANSA_CO_CHECK(co_await records.put(segment.records, verified.rank_base));
+    HANSA_CO_CHECK(co_await records.put(segment.records, verified.rank_base, credentials));
+  }
+  if (after == AfterRestore::copy_to_etcd) {
+    HANSA_CO_CHECK(co_await records.set_replicas(verified.replicas.value_or(catalog::all_replicas)));
   }
   co_return co_await records.finish(generation.contents.gc_clock_ms, after);
 }

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "backup/record_rules.h"
 #include "backup/verify.h"
 
 namespace hansa::node {
@@ -35,9 +36,10 @@ enum class AfterRestore : std::uint8_t {
   copy_to_etcd,  // It stays unusable, and managed_etcd::copy_records() finishes the restore.
 };
 
-// Leaves out the blobs that `verified` lists as damaged. After an error or a crash no node starts on the registry, and
-// the call can be repeated with any generation. Fails like await_empty_registry() without waiting.
+// Leaves out the blobs that `verified` lists as damaged. The number of replicas is restored only with copy_to_etcd.
+// After an error or a crash no node starts on the registry, and the call can be repeated with any generation. Fails
+// like await_empty_registry() without waiting.
 io::Task<Result<void>> restore(RestorePorts ports, Destination& from, const VerifiedGeneration& verified,
-                               AfterRestore after);
+                               AfterRestore after, Credentials credentials);
 
 }  // namespace hansa::backup

@@ -25,6 +25,9 @@ class Source {
   virtual io::Task<Result<Stream>> open_snapshot() = 0;
   // Here and in the stream, ErrorCode::disconnected means that the source is gone. Other errors concern only the blob.
   virtual io::Task<Result<Stream>> open_blob(BlobEntry blob) = 0;
+  // Returns the number of bytes that the registry has stored for the blob. The size in the entry can differ if it is
+  // what a manifest declares. Fails like open_blob().
+  virtual io::Task<Result<std::uint64_t>> stored_size(BlobEntry blob) = 0;
 };
 
 // Reads from a node of this process. A snapshot is buffered in a file without a name in `directory`. All references

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "backup/record_rules.h"
+#include "catalog/records/record_kinds.h"
 #include "jobs/parallel.h"
 
 namespace hansa::backup {
@@ -41,12 +42,20 @@ class BlobChecker {
   }
 
  private:
+  // The digest alone decides, because the size in an entry can be what a client declared.
   io::Task<Result<void>> read_blob(const BlobEntry& blob) {
-    HANSA_CO_TRY(Stream stored, co_await storage_.get(blob_key(blob.digest)));
-    VerifiedStream content(std::move(stored), blob.digest, blob.size,
-                           [this](std::size_t bytes) { progress_.advance(bytes); });
+    const auto read = co_await read_with_size(blob.digest, blob.size);
+    if (read || read.error().code != ErrorCode::corrupt) co_return read;
+    HANSA_CO_TRY(const std::uint64_t stored, co_await storage_.size(blob_key(blob.digest)));
+    if (stored == blob.size) co_return read;
+    co_return co_await read_with_size(blob.digest, stored);
+  }
+
+  io::Task<Result<void>> read_with_size(oci::Digest digest, std::uint64_t size) {
+    HANSA_CO_TRY(Stream stored, co_await storage_.get(blob_key(digest)));
+    VerifiedStream content(std::move(stored), digest, size, [this](std::size_t bytes) { progress_.advance(bytes); });
     ConsumeChunk discard = [](std::string) -> io::Task<Result<void>> { co_return Result<void>{}; };
-    co_return co_await for_each_chunk(content, blob.size, std::move(discard));
+    co_return co_await for_each_chunk(content, size, std::move(discard));
   }
 
   Storage& storage_;
@@ -64,15 +73,27 @@ io::Task<Result<VerifiedGeneration>> verify(Destination& destination, Generation
   for (const oci::Digest& digest : generation.segments) {
     HANSA_CO_TRY(const Segment segment, co_await destination.read_segment(digest));
     for (const RecordEntry& record : segment.records) {
-      auto restored = restored_record(record, 0);
+      auto restored = restored_record(record, 0, Credentials::suspend);
       if (!restored) co_return std::move(restored).error().with_context("the record " + record.key);
       out.rank_base = std::max(out.rank_base, restored->earlier_rank);
+      if (restored->replicas) out.replicas = restored->replicas;
     }
     jobs::Step step = [&checker, &segment](std::size_t i) { return checker.check(segment.blobs[i]); };
     HANSA_CO_CHECK(co_await jobs::run_parallel(segment.blobs.size(), checks_in_flight, std::move(step)));
   }
   out.generation = std::move(generation);
   co_return out;
+}
+
+io::Task<Result<std::uint64_t>> count_credentials(Destination& destination, Generation generation) {
+  std::uint64_t count = 0;
+  for (const oci::Digest& digest : generation.segments) {
+    HANSA_CO_TRY(const Segment segment, co_await destination.read_segment(digest));
+    for (const RecordEntry& record : segment.records) {
+      if (catalog::backup_rule_of(record.key) == catalog::InBackup::credential) ++count;
+    }
+  }
+  co_return count;
 }
 
 }  // namespace hansa::backup

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "backup/destination.h"
@@ -17,10 +18,14 @@ struct VerifiedGeneration {
   Generation generation;
   std::map<oci::Digest, std::string> damaged;  // Missing and wrong blobs, each with a line for the operator.
   std::uint64_t rank_base = 0;                 // See restored_record().
+  std::optional<std::uint64_t> replicas;       // Set if the registry had a number of replicas.
 };
 
 // Fails with ErrorCode::corrupt if the metadata or more than max_damaged_blobs blobs are damaged, and with
 // ErrorCode::unsupported if this version cannot restore the generation. Changes nothing.
 io::Task<Result<VerifiedGeneration>> verify(Destination& destination, Generation generation, ProgressMeter& progress);
+
+// Returns the number of API keys and credentials of cache nodes. Reads no blob, and fails like verify().
+io::Task<Result<std::uint64_t>> count_credentials(Destination& destination, Generation generation);
 
 }  // namespace hansa::backup

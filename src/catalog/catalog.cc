@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/mutant.h"
+#include "catalog/records/backup_records.h"
+#include "catalog/records/record_kinds.h"
 #include "io/wait.h"
 
 namespace hansa::catalog {
@@ -49,6 +51,15 @@ std::string tombstone_of(std::string_view manifest_key) {
   std::string key("grave");  // Stored name.
   key.append(manifest_key.substr(std::string_view("manifest").size()));
   return key;
+}
+
+// Only a restore may write unknown kinds, because it passes on the records of a newer version.
+Result<void> check_record_kinds(const meta::Commit& commit) {
+  const auto is_undeclared = [](const meta::Put& put) { return !backup_rule_of(put.key); };
+  const auto found = std::ranges::find_if(commit.puts, is_undeclared);
+  if (found == commit.puts.end() || commit.puts.back().key == restore_key) return {};
+  return make_error(ErrorCode::internal, "the kind of the record " + found->key +
+                                             " does not declare what a backup does with it (record_kinds.cc)");
 }
 
 }  // namespace
@@ -199,6 +210,7 @@ io::Task<Result<Submitted>> Catalog::submit(Planner planner, Weight weight, std:
 }
 
 io::Task<Result<meta::CommitOutcome>> Catalog::commit(Plan plan, Revision planned_at) {
+  HANSA_CO_CHECK(check_record_kinds(*plan.commit));
   View::Supply supply;
   if (plan.supply) supply = view_.supply(plan.supply->repository, plan.supply->digest, plan.supply->manifest);
   const auto outcome = co_await store_.commit(*plan.commit);

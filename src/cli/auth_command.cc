@@ -9,6 +9,7 @@
 #include "cli/command_parts.h"
 #include "cli/help.h"
 #include "cli/json_answers.h"
+#include "cli/quantities.h"
 #include "server/data_directory.h"
 
 namespace hansa::cli {
@@ -64,8 +65,18 @@ Result<void> revoke_credentials(const std::string& root, const AuthArguments& ar
   return {};
 }
 
+Result<void> enable_suspended_keys(const std::string& root, const AuthArguments& arguments) {
+  HANSA_TRY(const nlohmann::json answer,
+            ask_in_json(root, "auth", {{"verb", "enable"}, {"id", arguments.key}, {"user", arguments.user}}));
+  const auto count = answer.value("enabled", std::uint64_t{0});
+  if (count == 0) return make_error(ErrorCode::not_found, "no suspended API key matches; see hansa auth keys");
+  std::printf("enabled %s\n", format_count(count, "API key", "API keys").c_str());
+  return {};
+}
+
 Result<void> run_auth_verb(const std::string& root, const std::string& verb, const AuthArguments& arguments) {
   if (verb == "revoke") return revoke_credentials(root, arguments);
+  if (verb == "enable") return enable_suspended_keys(root, arguments);
   if (verb == "signing-keys" || verb == "rotate") {
     return print_auth_list(root, {{"verb", verb}, {"revokeOld", arguments.revoke_old}}, "signingKeys", arguments.json,
                            {{"ID", "id"}, {"CURRENT", "current"}, {"RETIRED", "retiredAt"}});
@@ -73,9 +84,13 @@ Result<void> run_auth_verb(const std::string& root, const std::string& verb, con
   const char* const kind = verb == "sessions" ? "sessions" : "apiKeys";
   const Columns session_columns = {{"ID", "id"},           {"USER", "user"},         {"ORIGIN", "origin"},
                                    {"ADDRESS", "address"}, {"CREATED", "createdAt"}, {"EXPIRES", "expiresAt"}};
-  const Columns key_columns = {
-      {"ID", "uuid"},     {"USER", "user"},    {"EXPIRES", "expirationDate"}, {"LAST USED", "lastUsed"},
-      {"LABEL", "label"}, {"SCOPES", "scopes"}};
+  const Columns key_columns = {{"ID", "uuid"},
+                               {"USER", "user"},
+                               {"EXPIRES", "expirationDate"},
+                               {"LAST USED", "lastUsed"},
+                               {"SUSPENDED", "suspended"},
+                               {"LABEL", "label"},
+                               {"SCOPES", "scopes"}};
   return print_auth_list(root, {{"verb", "list"}, {"kind", kind}, {"user", arguments.user}}, kind, arguments.json,
                          verb == "sessions" ? session_columns : key_columns);
 }
@@ -101,6 +116,11 @@ void add_auth_command(CLI::App& app, AuthArguments& arguments) {
   what->add_option("--key", arguments.key, "Id of an API key")->check(not_empty);
   what->add_option("--user", arguments.user, "All sessions and API keys of this user")->check(not_empty);
   what->require_option(1);
+  auto* which = add("enable", "Enable API keys that a restore suspended")->add_option_group("What to enable");
+  which->add_option("--key", arguments.key, "Id of an API key")->check(not_empty);
+  which->add_option("--user", arguments.user, "All API keys of this user")->check(not_empty);
+  which->add_flag("--all")->description("The API keys of all users");
+  which->require_option(1);
   add("signing-keys", "List the keys that sign tokens")->add_flag("--json", arguments.json, "Print JSON");
   add("rotate", "Replace the key that signs tokens")
       ->add_flag("--revoke-old", arguments.revoke_old, "Invalidate all tokens that have been issued");

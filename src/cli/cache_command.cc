@@ -33,8 +33,13 @@ Result<void> run_cache_verb(const config::Config& config, const std::string& ver
   if (arguments.json) {
     std::puts(answer.dump().c_str());
   } else if (verb == "list") {
-    print_table(answer["credentials"],
-                {{"ID", "id"}, {"SITE", "site"}, {"TRUSTS CLIENTS", "trusted"}, {"CREATED", "createdAt"}});
+    print_table(answer["credentials"], {{"ID", "id"},
+                                        {"SITE", "site"},
+                                        {"TRUSTS CLIENTS", "trusted"},
+                                        {"SUSPENDED", "suspended"},
+                                        {"CREATED", "createdAt"}});
+  } else if (verb == "enable") {
+    std::printf("enabled %s\n", answer.value("id", "").c_str());
   } else if (verb == "revoke") {
     std::printf("revoked %s; its cache nodes serve no further request\n", answer.value("id", "").c_str());
   } else {
@@ -69,9 +74,10 @@ void add_cache_command(CLI::App& app, CacheArguments& arguments) {
   create->add_flag("--trust-clients", arguments.trust_clients,
                    "Let the nodes vouch for the certificates and addresses of their clients");
   add_verb("list", "List the credentials");
-  add_verb("revoke", "Revoke a credential")
-      ->add_option("--id", arguments.id, "Its id, as `hansa cache list` shows it")
-      ->required();
+  for (CLI::App* change : {add_verb("revoke", "Revoke a credential"),
+                           add_verb("enable", "Enable a credential that a restore suspended")}) {
+    change->add_option("--id", arguments.id, "Its id, as `hansa cache list` shows it")->required();
+  }
 }
 
 int run_cache_command(const CacheArguments& arguments) {

@@ -14,6 +14,7 @@
 #include "cli/help.h"
 #include "cli/mirrors.h"
 #include "cli/placement_output.h"
+#include "cli/quantities.h"
 #include "io/asio/posix_disk.h"
 #include "server/data_directory.h"
 
@@ -259,6 +260,20 @@ int show_answer(const config::Config& config, const std::string& command) {
   return 0;
 }
 
+// The blobs that only members which are down have would be given up with the last of them.
+int forget_member(const ClusterArguments& arguments, const config::Config& config) {
+  const auto answer = admin::request_answer(server::node_directory(config), "cluster status");
+  if (!answer) return fail(answer.error());
+  const auto status = nlohmann::json::parse(*answer, nullptr, false);
+  const auto unavailable = status.is_object() ? status.value("unavailable_blobs", std::uint64_t{0}) : 0;
+  if (unavailable == 0 || arguments.discard_blobs) return show_answer(config, "cluster forget " + arguments.member);
+  return fail(make_error(ErrorCode::precondition,
+                         "nothing was changed, because only members that are down have " +
+                             format_count(unavailable, "blob", "blobs") +
+                             ", which could be lost.\nStart these members again, or join their disks as new members. "
+                             "If the disks are destroyed, add --discard-blobs, and push the affected images again"));
+}
+
 // Returns exit code 0 if the member may stop. Otherwise prints the reason and returns 1.
 int show_may_stop(const ClusterArguments& arguments, const config::Config& config) {
   const auto answer = admin::request_answer(server::node_directory(config), "cluster may-stop " + arguments.member);
@@ -335,10 +350,12 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.drain = add("drain", "Remove a live member once the others have all its blobs", drain_help);
   out.undrain = add("undrain", "Cancel a drain, or allow a drained member to start again", undrain_help);
   out.forget = add("forget", "Remove a member that is permanently lost", forget_help);
+  out.forget->add_flag("--discard-blobs", out.discard_blobs, "Accept the loss of blobs that no live member has");
   out.may_stop = add("may-stop", "Check whether a member can be stopped safely now", may_stop_help);
   out.token = add("token", "Print a join URL that is valid for one day", token_help);
   out.clear_alarm = add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
   out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
+  out.recover->add_flag("--discard-newer", out.discard_newer, "Accept the loss of what only other voters had");
   out.checkpoint = add("checkpoint", "Write a checkpoint of the commit log to the bucket now", checkpoint_help);
   out.raise_format =
       add("raise-format", "End an upgrade by switching to this version's newest format", raise_format_help);
@@ -376,12 +393,13 @@ int run_cluster_command(ClusterArguments arguments) {
   if (arguments.raise_format->parsed()) return show_answer(*config, "cluster raise-format");
   if (arguments.replicas->parsed()) return show_answer(*config, "cluster replicas " + arguments.count);
   if (arguments.init->parsed()) return run_init(arguments, *config);
-  if (arguments.recover->parsed()) return print_notes(recover_cluster(*config));
+  if (arguments.recover->parsed())
+    return print_notes(recover_cluster(*config, {.discard_newer = arguments.discard_newer}));
   if (arguments.status->parsed()) return show_status(arguments, *config);
   if (arguments.may_stop->parsed()) return show_may_stop(arguments, *config);
   if (arguments.drain->parsed()) return show_answer(*config, "cluster drain " + arguments.member);
   if (arguments.undrain->parsed()) return show_answer(*config, "cluster undrain " + arguments.member);
-  if (arguments.forget->parsed()) return show_answer(*config, "cluster forget " + arguments.member);
+  if (arguments.forget->parsed()) return forget_member(arguments, *config);
   if (arguments.clear_alarm->parsed()) return show_answer(*config, "cluster clear-alarm");
   return show_answer(*config, "cluster token");
 }

@@ -29,9 +29,11 @@ struct ClusterArguments {
   std::string member;
   std::string count;  // For replicas: a number or "all".
   bool json = false;
-  std::string format;  // For mirrors: "containerd" or "podman".
-  std::string name;    // For mirrors: the registry name in image references.
-  std::string client;  // For mirrors: the machine that will use the file.
+  bool discard_newer = false;  // For recover.
+  bool discard_blobs = false;  // For forget.
+  std::string format;          // For mirrors: "containerd" or "podman".
+  std::string name;            // For mirrors: the registry name in image references.
+  std::string client;          // For mirrors: the machine that will use the file.
 };
 
 // Adds "cluster" with its subcommands, and "mirrors". Returns the "cluster" command. `out` must outlive parsing.

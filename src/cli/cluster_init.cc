@@ -2,7 +2,9 @@
 
 #include <cstdio>
 
+#include "accounts/times.h"
 #include "cli/command_parts.h"
+#include "cli/quantities.h"
 #include "io/asio/event_loops.h"
 #include "io/asio/posix_disk.h"
 #include "io/wait.h"
@@ -14,6 +16,7 @@
 #include "server/cluster_bootstrap.h"
 #include "server/cluster_creation.h"
 #include "server/data_directory.h"
+#include "server/metadata_restore.h"
 
 namespace hansa::cli {
 namespace {
@@ -108,17 +111,57 @@ io::Task<void> recover_into(managed_etcd::RecoverPorts ports, managed_etcd::Clus
   *out = co_await managed_etcd::recover(std::move(ports), std::move(place), std::move(settings));
 }
 
+// The command goes on without the summary, because a damaged view must not prevent a recovery.
+std::optional<server::ViewSummary> view_of(Tools& tools, const config::Config& config, std::uint64_t since_revision) {
+  return server::summarize_view(*tools.disk, *tools.clock, *tools.log, config.storage.root, since_revision)
+      .value_or(std::nullopt);
+}
+
+Error snapshot_needs_consent(const managed_etcd::BackupInfo& snapshot, const std::optional<server::ViewSummary>& view) {
+  std::string text = "nothing was changed. The snapshot is from " + accounts::format_time(snapshot.wall_ms) +
+                     " (revision " + std::to_string(snapshot.revision) +
+                     "). Everything that was acknowledged later would be lost";
+  if (view && view->revision > snapshot.revision) {
+    text += "; this machine alone has seen " + format_count(view->newer_tags, "tag", "tags") + " pushed since";
+  }
+  return make_error(ErrorCode::precondition,
+                    text +
+                        ".\nIf the etcd data of a voter has survived, `hansa cluster recover` on that machine loses "
+                        "less, and so does `hansa restore` of a newer backup.\nTo go on, add --discard-newer, and "
+                        "--credentials keep or --credentials suspend for the API keys and the credentials of cache "
+                        "nodes, which may have been revoked since");
+}
+
+Error recovery_needs_consent(const std::optional<server::ViewSummary>& view) {
+  std::string text = "nothing was changed. Whatever the other voters acknowledged without this one would be lost";
+  if (view) text += ". This member has seen the metadata up to revision " + std::to_string(view->revision);
+  if (view && view->last_push_ms != 0)
+    text += ", and its newest tag is from " + accounts::format_time(view->last_push_ms);
+  return make_error(ErrorCode::precondition,
+                    text +
+                        ".\nIf enough voters can be started to form a quorum, do that instead, which loses nothing. "
+                        "Otherwise use the surviving voter with the highest revision.\nTo go on, add --discard-newer");
+}
+
 }  // namespace
 
-Result<std::vector<std::string>> restore_cluster(const config::Config& config, const std::string& file) {
+Result<std::vector<std::string>> restore_cluster(const config::Config& config, const std::string& file,
+                                                 Consent consent) {
   Tools tools;
   HANSA_TRY(auto place, place_of(tools, config));
   HANSA_CHECK(server::check_no_local_images(*tools.disk, *tools.clock, *tools.log, config.storage.root));
-  HANSA_CHECK(managed_etcd::check_restore(*tools.disk, *tools.clock, config.storage.root, place.etcd, file));
+  HANSA_TRY(const auto snapshot,
+            managed_etcd::check_restore(*tools.disk, *tools.clock, config.storage.root, place.etcd, file));
+  if (!consent.discard_newer || !consent.suspend_credentials) {
+    return snapshot_needs_consent(snapshot, view_of(tools, config, snapshot.revision));
+  }
   const node::Identity before = place.identity;
   const node::Identity fresh = new_member(*tools.random);
   take_identity(place, config, fresh);
-  const auto begin = [&] { return node::write_identity(*tools.disk, config.storage.root, fresh); };
+  const auto begin = [&]() -> Result<void> {
+    HANSA_CHECK(server::note_restored_logins(*tools.disk, config.storage.root, *consent.suspend_credentials));
+    return node::write_identity(*tools.disk, config.storage.root, fresh);
+  };
   // The restore tool is next to the etcd binary. It is etcdutl since etcd 3.5 and etcdctl before.
   const auto slash = place.etcd.binary.rfind('/');
   const std::string directory = slash == std::string::npos ? "" : place.etcd.binary.substr(0, slash + 1);
@@ -141,9 +184,10 @@ Result<std::vector<std::string>> restore_cluster(const config::Config& config, c
   return std::move(made.notes);
 }
 
-Result<std::vector<std::string>> recover_cluster(const config::Config& config) {
+Result<std::vector<std::string>> recover_cluster(const config::Config& config, Consent consent) {
   Tools tools;
   HANSA_TRY(auto place, place_of(tools, config));
+  if (!consent.discard_newer) return recovery_needs_consent(view_of(tools, config, 0));
   io::asio::EventLoops loops(1);
   Result<managed_etcd::NewCluster> made = make_error(ErrorCode::internal, "the recovery did not run");
   {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,9 +21,17 @@ struct InitResult {
 // needs no init.
 Result<InitResult> init_cluster(const config::Config& config);
 
-// Restore a backup or recover from the local voter (see managed_etcd/backup.h). Both return instructions for the
-// operator, one per line, and fail like init_cluster().
-Result<std::vector<std::string>> restore_cluster(const config::Config& config, const std::string& file);
-Result<std::vector<std::string>> recover_cluster(const config::Config& config);
+// The decisions that the operator must make before a cluster continues from older metadata.
+struct Consent {
+  bool discard_newer = false;
+  std::optional<bool> suspend_credentials = std::nullopt;  // Only for a snapshot.
+};
+
+// Restore a snapshot or recover from the local voter (see managed_etcd/backup.h). Both return instructions for the
+// operator, one per line, and fail like init_cluster(). Without the operator's consent they change nothing, and fail
+// with ErrorCode::precondition and a message that says what would be lost.
+Result<std::vector<std::string>> restore_cluster(const config::Config& config, const std::string& file,
+                                                 Consent consent);
+Result<std::vector<std::string>> recover_cluster(const config::Config& config, Consent consent);
 
 }  // namespace hansa::cli

@@ -54,6 +54,7 @@ inline constexpr const char* auth_help = R"(In a cluster, any node can run these
 Examples:
   hansa auth keys --user ann config.json
   hansa auth revoke --user ann config.json      End all sessions of ann and revoke all of her keys
+  hansa auth enable --user ann config.json      Enable the keys of ann that a restore suspended
   hansa auth rotate --revoke-old config.json    Invalidate all tokens)";
 
 inline constexpr const char* sync_help = R"(`run` exits with code 1 if a tag or a list failed. Ctrl-C cancels it.
@@ -100,6 +101,7 @@ its nodes have stopped.
 Examples:
   hansa restore /mnt/backup config.json
   hansa restore --generation 12 's3://backups/registry?region=eu-central-1' config.json
+  hansa restore --credentials suspend /mnt/backup config.json
   hansa restore --snapshot /backup/metadata.db config.json
   hansa restore --log latest config.json)";
 
@@ -229,9 +231,10 @@ Example:
 
 inline constexpr const char* recover_help =
     R"(Creates a new cluster from this machine's etcd data. Use it only if the other voters will never
-return. Stop the server first, then follow the printed instructions.
+return. Stop the server first, then follow the printed instructions. Without --discard-newer, the
+command only says how far this machine's data reaches.
 
 Example:
-  hansa cluster recover config.json)";
+  hansa cluster recover --discard-newer config.json)";
 
 }  // namespace hansa::cli

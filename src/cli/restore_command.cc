@@ -30,6 +30,22 @@ bool is_disk_cluster(const config::Config& config) {
   return config.cluster.configured && !config.storage.bucket;
 }
 
+bool suspends(const RestoreArguments& arguments) {
+  return arguments.credentials == "suspend";
+}
+
+std::string logins_note(const RestoreArguments& arguments) {
+  std::string note = "Users must log in again. ";
+  if (suspends(arguments)) {
+    note +=
+        "API keys and the credentials of cache nodes are suspended. Review them with `hansa auth keys` and `hansa "
+        "cache list`, and enable those that are still wanted with `hansa auth enable` and `hansa cache enable`. ";
+  } else if (!arguments.credentials.empty()) {
+    note += "API keys and credentials of cache nodes that were revoked after the backup are valid again. ";
+  }
+  return note + "Signature keys that were removed after the backup are trusted again; see `hansa trust list`.";
+}
+
 bool has_file(const std::string& path) {
   std::error_code ignored;
   return std::filesystem::exists(path, ignored);
@@ -99,6 +115,21 @@ Result<void> check_damage(const backup::VerifiedGeneration& verified, bool allow
                         "--allow-missing");
 }
 
+// Reads only the metadata, so that the operator is not asked after a verification of hours.
+Result<void> check_credentials_choice(const RestoreArguments& arguments, OfflineNode& offline,
+                                      backup::Destination& from, const backup::Generation& generation) {
+  if (!arguments.credentials.empty()) return {};
+  HANSA_TRY(const auto count, run_interruptible(offline.executor(), backup::count_credentials(from, generation)));
+  if (count == 0) return {};
+  return make_error(
+      ErrorCode::precondition,
+      "nothing was restored, because the generation has " +
+          format_count(count, "API key or credential of a cache node", "API keys and credentials of cache nodes") +
+          ", which may have been revoked since " + generation.created +
+          ".\nAdd --credentials suspend to refuse them until you have enabled them again, or "
+          "--credentials keep to make all of them valid");
+}
+
 Result<void> restore_content(const RestoreArguments& arguments, const config::Config& config, Logger& log) {
   config::Config node_config = config;
   if (is_disk_cluster(config)) node_config.cluster.etcd.reset();
@@ -106,6 +137,7 @@ Result<void> restore_content(const RestoreArguments& arguments, const config::Co
   HANSA_TRY(const auto place, BackupPlace::open(arguments.source, offline));
   backup::Destination& from = place->destination();
   HANSA_TRY(auto generation, find_generation(offline.executor(), from, arguments.generation));
+  HANSA_CHECK(check_credentials_choice(arguments, offline, from, generation));
   std::optional<ExternalEtcd> etcd;
   if (is_disk_cluster(config) && config.cluster.etcd) {
     HANSA_CHECK(etcd.emplace(*config.cluster.etcd, offline.executor()).open());
@@ -124,10 +156,16 @@ Result<void> restore_content(const RestoreArguments& arguments, const config::Co
   HANSA_CHECK(check_damage(verified, arguments.allow_missing));
   if (!ports) HANSA_CHECK(start());
   const auto after = is_disk_cluster(config) ? backup::AfterRestore::copy_to_etcd : backup::AfterRestore::serve;
-  HANSA_CHECK(run_interruptible(offline.executor(), backup::restore(*ports, from, verified, after)));
+  const auto credentials = suspends(arguments) ? backup::Credentials::suspend : backup::Credentials::keep;
+  HANSA_CHECK(run_interruptible(offline.executor(), backup::restore(*ports, from, verified, after, credentials)));
   if (is_disk_cluster(config)) progress.begin("copying the metadata to etcd", 0);
   if (etcd) HANSA_CHECK(etcd->copy_from(offline.node().metadata()));
   std::printf("restored %s\n", describe_generation(verified.generation).c_str());
+  if (verified.replicas) {
+    std::printf("The registry had %s replicas of each blob, which %s.\n", std::to_string(*verified.replicas).c_str(),
+                is_disk_cluster(config) ? "holds again unless cluster.replicas says otherwise"
+                                        : "applies only to a cluster on disks");
+  }
   std::fflush(stdout);
   return {};
 }
@@ -157,7 +195,11 @@ Result<std::vector<std::string>> restore_snapshot(const RestoreArguments& argume
                       "nodes on a bucket have no managed etcd. If their commit log is damaged, run hansa restore "
                       "--log latest CONFIG");
   }
-  return restore_cluster(config, absolute_path(arguments.source));
+  Consent consent{.discard_newer = arguments.discard_newer};
+  if (!arguments.credentials.empty()) consent.suspend_credentials = suspends(arguments);
+  HANSA_TRY(auto notes, restore_cluster(config, absolute_path(arguments.source), consent));
+  notes.push_back(logins_note(arguments));
+  return notes;
 }
 
 Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& arguments, const config::Config& config,
@@ -178,9 +220,7 @@ Result<void> restore_generation(const RestoreArguments& arguments, const config:
   HANSA_CHECK(check_machine(config));
   HANSA_CHECK(restore_content(arguments, config, log));
   HANSA_TRY(const std::string next, finish_deployment(config));
-  std::printf(
-      "%s\nUsers must log in again. API keys and signature keys that were removed after the backup are valid again.\n",
-      next.c_str());
+  std::printf("%s\n%s\n", next.c_str(), logins_note(arguments).c_str());
   return {};
 }
 
@@ -195,6 +235,8 @@ void add_restore_command(CLI::App& app, RestoreArguments& arguments) {
           ->check(CLI::PositiveNumber);
   auto* allow_missing =
       command->add_flag("--allow-missing", arguments.allow_missing, "Restore even if blobs are missing or damaged");
+  command->add_option("--credentials", arguments.credentials, "What becomes of API keys and cache credentials")
+      ->check(CLI::IsMember({"keep", "suspend"}));
   auto* snapshot = command->add_flag("--snapshot", arguments.snapshot, "SOURCE is a snapshot of etcd, without blobs");
   snapshot->excludes(generation, allow_missing);
   command->add_flag("--log", arguments.log, "SOURCE is a checkpoint of the bucket's commit log, or \"latest\"")

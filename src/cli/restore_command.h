@@ -16,6 +16,7 @@ struct RestoreArguments {
   std::string source;
   std::string config;
   std::uint64_t generation = 0;  // 0 selects the newest.
+  std::string credentials;       // "keep", "suspend" or empty.
   bool allow_missing = false;
   bool snapshot = false;       // `source` is a snapshot of etcd.
   bool log = false;            // `source` names a checkpoint of the commit log.

@@ -28,6 +28,7 @@
 #include "server/data_directory.h"
 #include "server/in_place_imports.h"
 #include "server/listener_options.h"
+#include "server/metadata_restore.h"
 #include "server/node_numbers.h"
 #include "server/node_options.h"
 #include "server/search_metrics.h"
@@ -141,6 +142,9 @@ Result<void> Application::start() {
   HANSA_CHECK(check_data_directory(config_));
   HANSA_CHECK(answer_during_startup());
   HANSA_CHECK(start_node());
+  if (!config_.storage.bucket) {
+    HANSA_CHECK(end_logins_of_restore(*disk_, config_.storage.root, loops_->executor(0), node_->accounts()));
+  }
   logins_ = std::make_unique<Logins>(clock_, *random_, *loops_, log_, audit_.get(), *node_);
   HANSA_CHECK(logins_->configure(config_));
   if (!config_.storage.bucket) HANSA_CHECK(import_layouts());

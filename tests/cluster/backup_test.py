@@ -1,9 +1,11 @@
 """Tests `hansa backup` and `hansa restore` on clusters on their own disks."""
 import base64
+import json
 import re
 
 import backup_testing as bk
 import bucket_testing as bt
+import cache_testing as cache
 import cluster_testing as ct
 import continuous_pushes
 import external_etcd
@@ -31,6 +33,40 @@ class Backup(ct.TestCase):
         bk.pull_all(new.urls, images)
         continuous_pushes.wait_full(new)  # No member of the old cluster is waited for.
         new.clients(60.0)[1].push_image('team/app', 'after')
+
+    def test_number_of_replicas_that_a_command_has_set_is_restored(self):
+        backup = self.directory / 'backup'
+        old = self.cluster('old', nodes=2)
+        old.wait(lambda: old.hansa('cluster', 'replicas', '2', old.nodes[0].config), bk.SECONDS, 'both members count')
+        hansa('backup', backup, old.nodes[0].config)
+        old.stop()
+        new = ct.TestCluster(self.directory / 'new', nodes=1)
+        self.addCleanup(new.stop)
+        new.tool.prepare(1)
+        self.assertIn('2 replicas', hansa('restore', backup, new.nodes[0].config).stdout)
+        new.start(1)
+        status = hansa('cluster', 'status', '--json', new.nodes[0].config, check=False).stdout
+        self.assertRegex(status, r'"replicas": ?"?2')
+
+    def test_snapshot_is_restored_only_with_consent_and_ends_the_logins(self):
+        cluster = self.cluster(nodes=1)
+        node, client, snapshot = cluster.nodes[0], cluster.clients(30.0)[0], self.directory / 'snapshot'
+        client.push_image('app', 'old')
+        cache.create(node.config, 'site')
+        hansa('backup', '--snapshot', snapshot, node.config)
+        for tag in ('a', 'b'):
+            client.push_image('app', tag)
+        client.close()
+        cluster.stop()
+        self.assertRegex(refusal('cluster', 'recover', node.config), r'up to revision \d+(.|\n)*--discard-newer')
+        for name in ('cluster', 'etcd'):
+            (node.data / name).rename(self.directory / f'old-{name}')
+        for flags in ([], ['--discard-newer'], ['--credentials', 'keep']):
+            self.assertRegex(refusal('restore', '--snapshot', *flags, snapshot, node.config),
+                             '2 tags pushed since(.|\n)*hansa cluster recover')
+        hansa('restore', '--snapshot', '--discard-newer', '--credentials', 'suspend', snapshot, node.config)
+        cluster.tool.up(bootstrap=False)
+        self.assertTrue(json.loads(hansa('cache', 'list', '--json', node.config).stdout)['credentials'][0]['suspended'])
 
     def test_restore_into_an_external_etcd_replaces_only_an_unfinished_restore(self):
         backup = self.directory / 'backup'

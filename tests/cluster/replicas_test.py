@@ -187,6 +187,21 @@ class Changes(ct.TestCase):
         self.assertEqual(rt.stored(full), set())
         self.assertEqual([clients[2].metrics()[name] for name in ('hansa_member_full', 'hansa_extra_copy_bytes')], [1, 0])
 
+    def test_member_is_not_forgotten_by_accident_while_blobs_exist_only_on_members_that_are_down(self):
+        cluster = self.cluster(kind=rt.ReplicaCluster, own=[{}] * 5, extra={'cluster': {'replicas': 2}})
+        voters = {voter['node'] for voter in cluster.wait_healthy(2)['voters']['members']}
+        kept, *_ = (node for node in cluster.nodes if node.id in voters)
+        lost = {node.id: node for node in cluster.nodes if node.id not in voters}
+        client = ct.Node(kept.url, 60.0)
+        for blob in rt.random_blobs(1, 120, 100):  # A tenth of them is assigned to the two.
+            client.push_blob('app', blob)
+        for node in lost.values():
+            cluster.kill(node.number)
+        cluster.wait_status(lambda status: status['unavailable_blobs'] > 0, 'the blobs are counted', kept)
+        first = min(lost)
+        self.assertRegex(bk.refusal('cluster', 'forget', first, kept.config), r'have \d+ blobs(.|\n)*--discard-blobs')
+        cluster.wait(lambda: cluster.hansa('cluster', 'forget', '--discard-blobs', first, kept.config), 60, 'the lease ends')
+
     @pytest.mark.nightly
     def test_recovery_of_etcd_finds_the_shares_on_the_former_members(self):
         cluster = self.cluster(kind=rt.ReplicaCluster, own=[{}] * 4, extra={'cluster': {'replicas': 2}})
@@ -197,7 +212,7 @@ class Changes(ct.TestCase):
         old_id = cluster.nodes[0].id
         cluster.stop()
         first = cluster.nodes[0]
-        cluster.hansa('cluster', 'recover', first.config)
+        cluster.hansa('cluster', 'recover', '--discard-newer', first.config)
         cluster.start(first.number)
         cluster.tool.join_url = cluster.hansa('cluster', 'token', first.config).stdout.strip()
         for node in cluster.nodes[1:]:

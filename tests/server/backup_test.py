@@ -8,6 +8,7 @@ import pytest
 
 import backup_testing as bk
 import bucket_testing as bt
+import cache_testing as cache
 import hansa_testing as ht
 import scan_testing
 from backup_testing import hansa, refusal
@@ -93,10 +94,61 @@ class Generations(Case):
         self.assertTrue(before['IsStarred'])
         bt.hansa(server, 'backup', self.backup)
 
-        restored = self.restored(**options)
+        restored = self.restored('--credentials', 'keep', **options)
         ht.wait_for(lambda: summary(restored) == before, bk.SECONDS, f'the repository is shown as {before}')
         self.assertEqual(restored.request('GET', '/v2/app/manifests/v1', headers=session).status, 401)
         self.assertIn('Set-Cookie', restored.request('GET', '/v2/', headers=UI, user='ann').headers)
+
+    def test_credentials_need_a_choice_and_suspended_ones_work_again_once_enabled(self):
+        options = {'users': {'ann': 'secret', 'bob': 'secret'}, 'config': {'http': {'auth': {'apikey': True}}}}
+        server = self.server(**options)
+        keys = {user: json.loads(server.request('POST', '/zot/auth/apikey', '{}', user=user).body) for user in ('ann', 'bob')}
+        credential = cache.create(server.config_file, 'site', '--trust-clients')
+        bt.hansa(server, 'backup', self.backup)
+        target = self.prepared()
+        self.assertRegex(refusal('restore', self.backup, target.config_file), '3 API keys and(.|\n)*--credentials suspend')
+        self.assertFalse(target.root.exists())
+
+        restored = self.restored('--credentials', 'suspend', **options)
+
+        def admitted():
+            relayed = {'Hansa-Cache': credential['join'].split('#')[1], 'Hansa-Client': cache.field(address='127.0.0.1')}
+            answers = {user: restored.request('GET', '/v2/', user=f'{user}:{key["apiKey"]}') for user, key in keys.items()}
+            answers['cache'] = restored.request('GET', '/v2/', headers=relayed, user='ann')
+            answers['password'] = restored.request('GET', '/v2/', user='bob')
+            return {name for name, answer in answers.items() if answer.status == 200}
+        self.assertEqual(admitted(), {'password'})
+        self.assertTrue(json.loads(bt.hansa(restored, 'auth', 'keys', '--json').stdout)['apiKeys'][0]['suspended'])
+        self.assertIn('no suspended', refusal('auth', 'enable', '--user', 'eve', restored.config_file))
+        bt.hansa(restored, 'auth', 'enable', '--key', keys['ann']['uuid'])
+        self.assertEqual(admitted(), {'password', 'ann'})
+        bt.hansa(restored, 'cache', 'enable', '--id', credential['id'])
+        self.assertIn('enabled 1 API key', bt.hansa(restored, 'auth', 'enable', '--all').stdout)
+        self.assertEqual(admitted(), {'password', 'ann', 'bob', 'cache'})
+
+    def test_wrong_size_for_a_layer_without_a_link_is_refused(self):
+        server = self.server()
+        client = bt.client(server)
+        image = client.push_image('pub/app', 'v1')
+        body = server.request('GET', '/v2/pub/app/manifests/v1').body
+        for blob in image[1]:
+            client.expect(201, 'POST', f'/v2/dev/x/blobs/uploads/?mount={blob}&from=pub/app')
+
+        def put(content):
+            path = f'/v2/dev/x/manifests/{ht.sha256(content)}'
+            return server.request('PUT', path, content, {'Content-Type': ht.OCI_MANIFEST}).status
+
+        def with_layer(size):
+            layer = {'mediaType': 'application/octet-stream', 'digest': image[0], 'size': size}
+            return json.dumps(json.loads(body) | {'layers': [layer]}).encode()
+        self.assertEqual([put(body), put(with_layer(len(body)))], [201, 201])
+        # First a live manifest keeps the layer, and then only a tombstone.
+        for deleted in (body, with_layer(len(body))):
+            client.expect(202, 'DELETE', f'/v2/dev/x/manifests/{ht.sha256(deleted)}')
+            self.assertEqual(put(with_layer(len(body) + 1)), 400)
+        self.assertEqual(put(with_layer(len(body))), 201)
+        bt.hansa(server, 'backup', self.backup)
+        bt.pull(bt.client(self.restored()), 'pub/app', 'v1', image)
 
     def test_scan_results_and_trusted_keys_are_restored(self):
         config = scan_testing.config()
@@ -194,7 +246,7 @@ class BadInput(Case):
         self.assertFalse((root / 'copies').exists())
 
     def test_restore_warns_of_the_keys_that_come_back(self):
-        self.assertIn('API keys and signature keys', hansa('restore', self.backup, self.prepared().config_file).stdout)
+        self.assertIn('Signature keys that were removed', hansa('restore', self.backup, self.prepared().config_file).stdout)
 
     def test_unsuitable_places_are_refused(self):
         config = self.source.config_file

@@ -11,6 +11,7 @@ export interface ApiKey {
   expirationDate: string;
   lastUsed: string;
   isExpired: boolean;
+  suspended?: boolean;
 }
 
 export interface Session {

@@ -59,6 +59,7 @@ export function KeyTable({
             </td>
             <td>
               {key.isExpired ? <span class="bad">expired</span> : <Time time={key.expirationDate} otherwise="never" />}
+              {key.suspended && <div class="bad">suspended by a restore</div>}
             </td>
             <td class="control">
               <RevokeButton

@@ -1,0 +1,87 @@
+#include "catalog/records/record_kinds.h"
+
+namespace hansa::catalog {
+namespace {
+
+struct RecordKind {
+  std::string_view key;  // A text that ends with '/' is a prefix.
+  InBackup rule;
+};
+
+constexpr RecordKind record_kinds[] = {
+    // Repositories and their content.
+    {"link/", InBackup::data},
+    {"manifest/", InBackup::data},
+    {"tag/", InBackup::data},
+    {"repo/", InBackup::data},
+    {"format", InBackup::data},
+    // Download counts.
+    {"pulls/", InBackup::data},
+    {"stats/", InBackup::data},
+    {"imported-pulls/", InBackup::data},
+    {"folded/", InBackup::omitted},
+    // Conflict keys and work in progress.
+    {"in/", InBackup::omitted},
+    {"quota/repositories", InBackup::omitted},
+    {"task/", InBackup::omitted},
+    {"restore", InBackup::omitted},
+    {"sync/", InBackup::omitted},
+    {"incomplete/", InBackup::omitted},
+    {"pending/", InBackup::omitted},
+    {"event/", InBackup::omitted},
+    {"event-progress", InBackup::omitted},
+    // Deleted content.
+    {"grave/", InBackup::omitted},
+    {"expired/", InBackup::omitted},
+    // The metadata store and its members. Of the layout, only the number of replicas applies to other members.
+    {"layout", InBackup::settings},
+    {"head", InBackup::omitted},
+    {"tick", InBackup::omitted},
+    {"addresses", InBackup::omitted},
+    {"bucket-cluster", InBackup::omitted},
+    {"node/", InBackup::omitted},
+    {"alive/", InBackup::omitted},
+    {"holds/", InBackup::omitted},
+    {"seat/", InBackup::omitted},
+    {"reader/", InBackup::omitted},
+    // Where the blobs are in a bucket.
+    {"object/", InBackup::omitted},
+    {"trash/", InBackup::omitted},
+    {"horizon", InBackup::omitted},
+    {"scrubbed", InBackup::omitted},
+    {"adoption/", InBackup::omitted},
+    {"adopted/", InBackup::omitted},
+    // Accounts. The signing keys depend on the secret of the deployment.
+    {"account/key/", InBackup::credential},
+    {"account/cache/", InBackup::credential},
+    {"account/key-hash/", InBackup::data},
+    {"account/user/", InBackup::data},
+    {"account/totals/", InBackup::data},
+    {"account/marks/", InBackup::data},
+    {"account/stars/", InBackup::data},
+    {"account/imported/", InBackup::data},
+    {"account/session/", InBackup::omitted},
+    {"account/signing-keys", InBackup::omitted},
+    // Keys for signatures.
+    {"trust/key/", InBackup::data},
+    {"trust/removed/", InBackup::data},
+    {"trust/imported/", InBackup::data},
+    {"trust/version", InBackup::data},
+    // Vulnerability scans.
+    {"scan/result/", InBackup::data},
+    {"scan/database/", InBackup::data},
+    {"scan/options", InBackup::data},
+    {"scan/retry", InBackup::data},
+    {"scan/update", InBackup::data},
+};
+
+}  // namespace
+
+std::optional<InBackup> backup_rule_of(std::string_view key) {
+  for (const RecordKind& kind : record_kinds) {
+    if (kind.key.ends_with('/') ? key.starts_with(kind.key) : key == kind.key) return kind.rule;
+  }
+  return std::nullopt;
+}
+
+}  // namespace hansa::catalog
