@@ -8,7 +8,8 @@ namespace {
 // "OTHER" covers all remaining methods, so that clients cannot create labels.
 constexpr std::array<std::string_view, 8> method_names = {"GET",   "HEAD",   "POST",    "PUT",
                                                           "PATCH", "DELETE", "OPTIONS", "OTHER"};
-const std::vector<double> method_buckets = {0.05, 0.5, 1, 5, 30, 60, 600};  // Seconds, as in zot.
+// Seconds. zot has only 0.05, 0.5, 1, 5, 30, 60 and 600, which are too far apart for percentiles.
+const std::vector<double> method_buckets = {0.001, 0.005, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 600};
 
 std::size_t index_of(std::string_view method) {
   const auto found = std::ranges::find(method_names, method);

@@ -20,7 +20,11 @@ ALERTS = ht.ROOT / 'deploy/monitoring/alerts.yml'
 CASES = pathlib.Path(__file__).with_name('alerts_test.yml')
 RULES = [rule for group in yaml.safe_load(ALERTS.read_text())['groups'] for rule in group['rules']]
 DASHBOARD = json.loads((ht.ROOT / 'deploy/monitoring/dashboard.json').read_text())
-QUERIES = [target['expr'] for panel in DASHBOARD['panels'] for target in panel.get('targets', [])]
+# A collapsed row contains its panels.
+PANELS = {panel['title']: panel for top in DASHBOARD['panels'] for panel in (top, *top.get('panels', []))
+          if panel['type'] != 'row'}
+QUERIES = [target['expr'] for panel in PANELS.values() for target in panel['targets']]
+METRIC = r'\b(?:hansa|zot|process)_\w+'
 # The values that Grafana would substitute.
 VARIABLES = {'$namespace': '.*', '$job': 'hansa', '$instance': '.*', '$__rate_interval': '5m'}
 
@@ -28,6 +32,75 @@ VARIABLES = {'$namespace': '.*', '$job': 'hansa', '$instance': '.*', '$__rate_in
 def require_prometheus():
     if not shutil.which('promtool'):
         ht.missing_tool('prometheus is not installed')
+
+
+def with_variables(expression):
+    for name, value in VARIABLES.items():
+        expression = expression.replace(name, value)
+    return expression
+
+
+class Dashboard(ht.TestCase):
+    WELL = {'up': 1, 'hansa_ready': 1, 'hansa_degraded': 0, 'hansa_down': 0}
+    DOWN = WELL | {'hansa_degraded': 1, 'hansa_down': 1}
+
+    def assert_shows(self, title, nodes, expected, target=0, labels='{}'):
+        """Evaluates a query of a panel. Each node maps series to a constant, or to values in promtool's notation."""
+        require_prometheus()
+        series = []
+        for number, node in enumerate(nodes):
+            for name, value in node.items():
+                metric, _, more = name.partition(' ')
+                series.append({'series': f'{metric}{{job="hansa",instance="n{number}",{more}}}',
+                               'values': value if isinstance(value, str) else f'{value}+0x10'})
+        query = with_variables(PANELS[title]['targets'][target]['expr'])
+        check = {'expr': f'round({query}, 0.001)', 'eval_time': '10m', 'exp_samples': [{'labels': labels, 'value': expected}]}
+        file = self.directory / 'test.yml'
+        file.write_text(json.dumps({'tests': [{'interval': '1m', 'input_series': series, 'promql_expr_test': [check]}]}))
+        done = ht.run('promtool', 'test', 'rules', file, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_health_is_down_only_if_no_node_can_take_pushes(self):
+        healthy, degraded, down = range(3)
+        for name, nodes, expected in [
+                ('all are well', [self.WELL] * 3, healthy),
+                ('one reports down', [self.WELL, self.WELL, self.DOWN], degraded),
+                ('one is not ready', [self.WELL, self.WELL | {'hansa_ready': 0}], degraded),
+                ('one does not answer', [self.WELL, {'up': 0}], degraded),
+                ('all report down', [self.DOWN] * 3, down),
+                ('none is ready', [self.WELL | {'hansa_ready': 0}], down),
+                ('none answers', [{'up': 0}] * 3, down),
+                ('all pods are gone', [], down)]:
+            with self.subTest(name):
+                self.assert_shows('Health', nodes, expected)
+
+    def test_no_pods_are_zero_ready_nodes(self):
+        self.assert_shows('Ready nodes', [], 0)
+        self.assert_shows('Ready nodes', [self.WELL, self.WELL, {'up': 0}], 2)
+
+    def test_backfill_is_no_damage(self):
+        for node, expected in [({'hansa_missing_blobs': 2000, 'hansa_watermark_exceptions': 0}, 0),
+                               ({'hansa_missing_blobs': 2000, 'hansa_watermark_exceptions': 3}, 3),
+                               ({'hansa_missing_blobs': 4}, 4)]:  # a single node
+            self.assert_shows('Damaged blobs', [node], expected, target=1)
+
+    def test_latency_memory_and_cpu_are_shown(self):
+        buckets = {f'zot_http_method_latency_seconds_bucket method="GET",le="{bound}"': f'0+{count}x10'
+                   for bound, count in [('0.5', 50), ('1', 100), ('+Inf', 100)]}
+        for target, seconds in enumerate([0.5, 0.99]):
+            self.assert_shows('Duration percentiles', [buckets] * 2, seconds, target, '{method="GET"}')
+        node = '{job="hansa",instance="n0"}'
+        self.assert_shows('Memory', [{'process_resident_memory_bytes': 4096}], 4096, labels=node)
+        self.assert_shows('CPU', [{'process_cpu_seconds_total': '0+30x10'}], 0.5, labels=node)
+
+    def test_panels_of_optional_features_are_collapsed(self):
+        sections = (ht.ROOT / 'docs/reference/metrics.md').read_text().split('\n## ')
+        common = {name for text in sections if text.startswith(('All nodes', "Metrics with zot's"))
+                  for name in re.findall(METRIC, text)}
+        for panel in DASHBOARD['panels']:
+            for target in panel.get('targets', []):
+                names = {re.sub('_(bucket|sum|count)$', '', name) for name in re.findall(METRIC, target['expr'])}
+                self.assertTrue(names & common, panel['title'])
 
 
 class Alerts(ht.TestCase):
@@ -62,8 +135,7 @@ class Prometheus:
 
     def query(self, expression):
         """Returns the series of an instant query, or None while the server starts."""
-        for name, value in VARIABLES.items():
-            expression = expression.replace(name, value)
+        expression = with_variables(expression)
         try:
             response = mt.get(self.url, '/api/v1/query?' + urllib.parse.urlencode({'query': expression}))
         except ConnectionError:
@@ -92,7 +164,7 @@ class RealMetrics(ht.TestCase):
         prometheus = Prometheus(stack, self.directory, disks.urls + bucket.urls)
 
         expressions = QUERIES + [rule['expr'] for rule in RULES]
-        missing = {name for text in expressions for name in re.findall(r'\b(?:hansa|zot)_\w+', text)}
+        missing = {name for text in expressions for name in re.findall(METRIC, text)}
 
         def all_scraped():
             missing.difference_update([name for name in missing if prometheus.query(name)])
