@@ -1,6 +1,7 @@
 #include "cluster/membership/member_names.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 
 namespace hansa::cluster {
@@ -14,6 +15,12 @@ std::string in_lower_case(std::string_view text) {
 
 bool is_word_character(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0;
+}
+
+// The first number of an IPv4 address is no label.
+bool is_first_label(std::string_view label, std::string_view host) {
+  const bool is_ip_address = host.starts_with('[') || host.find_first_not_of("0123456789.") == std::string_view::npos;
+  return !label.empty() && !is_ip_address && host.substr(0, host.find('.')) == label;
 }
 
 }  // namespace
@@ -71,18 +78,22 @@ std::string MemberNames::in_text(std::string_view text) const {
 
 Result<std::string> MemberNames::resolve(std::string_view text) const {
   const std::string wanted = in_lower_case(text);
-  std::vector<const Entry*> members;
-  std::vector<const Entry*> drained;
+  // The matches in order of preference: members and drained nodes by their address, and then both by its first label.
+  std::array<std::vector<const Entry*>, 4> ranks;
   for (const Entry& entry : entries_) {
     if (entry.id == text || wanted == entry.client.host_port + "/" + entry.id) return entry.id;
     if (!entry.gone && name_of(entry) == wanted) return entry.id;
+    if (wanted.empty() || (entry.gone && !entry.drained)) continue;
     const auto matches = [&](const Address& one) { return wanted == one.host || wanted == one.host_port; };
-    if (wanted.empty() || (!matches(entry.client) && !matches(entry.peer))) continue;
-    if (!entry.gone) members.push_back(&entry);
-    if (entry.gone && entry.drained) drained.push_back(&entry);
+    if (matches(entry.client) || matches(entry.peer)) {
+      ranks[entry.gone ? 1 : 0].push_back(&entry);
+    } else if (is_first_label(wanted, entry.client.host) || is_first_label(wanted, entry.peer.host)) {
+      ranks[entry.gone ? 3 : 2].push_back(&entry);
+    }
   }
-  const auto& candidates = members.empty() ? drained : members;
-  if (candidates.empty()) return std::string(text);
+  const auto best = std::ranges::find_if(ranks, [](const auto& rank) { return !rank.empty(); });
+  if (best == ranks.end()) return std::string(text);
+  const std::vector<const Entry*>& candidates = *best;
   if (candidates.size() == 1) return candidates.front()->id;
   std::string list;
   for (const Entry* entry : candidates) list += (list.empty() ? "" : ", ") + name_of(*entry);

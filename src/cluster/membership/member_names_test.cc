@@ -41,6 +41,22 @@ TEST(MemberNames, NameIsTheShortestUniqueForm) {
   EXPECT_EQ(resolved_by(names, ""), "");
 }
 
+TEST(MemberNames, AUniqueFirstLabelNamesAMember) {
+  MemberNames names;
+  names.add("a", record_at("http://hansa-4.hansa-pods.default.svc:5000"));
+  names.add("b", record_at("http://hansa-40.hansa-pods.default.svc:5000"));
+  names.add("c", record_at("http://node.east.example", "inner.example:5001"));
+  names.add("d", record_at("http://node.west.example"));
+  names.add("e", record_at("http://10.0.0.1:5000"));
+  EXPECT_EQ(resolved_by(names, "Hansa-4"), "a");
+  EXPECT_EQ(resolved_by(names, "inner"), "c");
+  EXPECT_TRUE(resolved_by(names, "node").ends_with("names: node.east.example, node.west.example"));
+  EXPECT_EQ(resolved_by(names, "hansa"), "hansa");
+  EXPECT_EQ(resolved_by(names, "10"), "10");
+  names.add("f", record_at("http://hansa-4:5000"));
+  EXPECT_EQ(resolved_by(names, "hansa-4"), "f");
+}
+
 TEST(MemberNames, DrainedNodeMatchesOnlyIfNoMemberDoes) {
   catalog::NodeRecord drained = record_at("http://one:5000", "inner:5001");
   drained.state = catalog::NodeState::gone;
