@@ -38,6 +38,7 @@ struct WorkloadSettings {
   std::string ca_text = {};
   std::string ca_file = {};
   bool check_token_issuer = true;
+  std::string token_file = {};  // See jose::IssuerOptions::token_file.
   bool operator==(const WorkloadSettings&) const = default;
 };
 

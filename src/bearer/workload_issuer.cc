@@ -4,6 +4,7 @@ namespace hansa::bearer {
 
 jose::IssuerOptions issuer_options(const WorkloadSettings& settings) {
   jose::IssuerOptions options{.issuer = settings.issuer, .check_token_issuer = settings.check_token_issuer};
+  options.token_file = settings.token_file;
   options.tls.authorities = settings.ca_text;
   if (!settings.ca_file.empty()) options.tls.ca_files = {settings.ca_file};
   options.tls.system_authorities = settings.ca_text.empty() && settings.ca_file.empty();

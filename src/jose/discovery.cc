@@ -21,6 +21,14 @@ std::string discovery_url(const IssuerOptions& options) {
   return options.issuer + (options.issuer.ends_with('/') ? "" : "/") + ".well-known/openid-configuration";
 }
 
+bool may_receive_token(std::string_view url, const IssuerOptions& options) {
+  const Result<cloud::Url> target = cloud::parse_url(url);
+  const Result<cloud::Url> issuer = cloud::parse_url(options.issuer);
+  if (!target || !issuer) return false;
+  return target->origin == issuer->origin ||
+         (target->is_https() && options.tls.verify && !options.tls.system_authorities);
+}
+
 Result<Provider> parse_discovery(std::string_view document, const IssuerOptions& options) {
   const auto unusable = [](std::string reason) {
     return make_error(ErrorCode::invalid, "the discovery document " + std::move(reason));

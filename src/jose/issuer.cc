@@ -13,19 +13,36 @@ namespace {
 
 constexpr int max_document_redirects = 5;
 
-io::Task<Result<std::string>> fetch_document(io::HttpClient& http, std::string address, io::HttpTls tls) {
+// Returns empty text if there is no token file.
+io::Task<Result<std::string>> read_issuer_token(io::Disk* disk, std::string path) {
+  if (path.empty()) co_return std::string();
+  HANSA_ASSERT(disk != nullptr, "a token file needs a disk");
+  HANSA_CO_TRY(std::string token, co_await cloud::read_credential_file(*disk, path));
+  token.erase(token.find_last_not_of(" \t\r\n") + 1);
+  if (!token.empty() && std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; })) co_return token;
+  co_return make_error(ErrorCode::unavailable, "the tokenFile " + path + " must contain one token and nothing else");
+}
+
+// `options` must outlive the task.
+io::Task<Result<std::string>> fetch_document(io::HttpClient& http, std::string address, const IssuerOptions& options,
+                                             std::string token) {
   HANSA_CO_TRY(cloud::Url url, cloud::parse_url(address));
   for (int redirects = 0; redirects <= max_document_redirects; ++redirects) {
     io::HttpExchange request;
     request.url = url.text();
     request.headers = {{"Accept", "application/json, application/jwk-set+json"}, {"Cache-Control", "no-cache"}};
-    request.tls = tls;
+    request.tls = options.tls;
+    const bool with_token = !token.empty() && redirects == 0 && may_receive_token(address, options);
+    if (with_token) request.headers.push_back({"Authorization", "Bearer " + token});
     HANSA_CO_TRY(io::HttpAnswer answer, co_await http.send(std::move(request)));
     if (answer.status == 200) co_return co_await io::read_to_end(std::move(answer.body), max_key_set_bytes);
     const std::optional<std::string> location = cloud::redirect_location(answer);
     if (!location) {
-      co_return make_error(ErrorCode::unavailable,
-                           url.origin + url.path + " answered with status " + std::to_string(answer.status));
+      std::string problem = url.origin + url.path + " answered with status " + std::to_string(answer.status);
+      if (answer.status == 401 || answer.status == 403) {
+        problem += with_token ? " to the token of tokenFile" : " to a request without a token";
+      }
+      co_return make_error(ErrorCode::unavailable, std::move(problem));
     }
     HANSA_CO_TRY(url, cloud::resolve_url(url, *location));
   }
@@ -42,9 +59,10 @@ Result<void> verify_with(const Provider& provider, const Token& token) {
 
 }  // namespace
 
-Issuer::Issuer(io::HttpClient& http, io::Clock& clock, Logger& log, IssuerOptions options)
+Issuer::Issuer(io::HttpClient& http, io::Clock& clock, Logger& log, IssuerOptions options, io::Disk* disk)
     : http_(http),
       clock_(clock),
+      disk_(disk),
       options_(std::move(options)),
       cache_(clock, log, options_.issuer, issuer_refresh_interval, [this] { return fetch(); }) {}
 
@@ -63,9 +81,10 @@ io::Task<Result<std::shared_ptr<const Provider>>> Issuer::verify(const Token& to
 }
 
 io::Task<Result<Provider>> Issuer::fetch() {
-  HANSA_CO_TRY(const std::string document, co_await fetch_document(http_, discovery_url(options_), options_.tls));
+  HANSA_CO_TRY(const std::string token, co_await read_issuer_token(disk_, options_.token_file));
+  HANSA_CO_TRY(const std::string document, co_await fetch_document(http_, discovery_url(options_), options_, token));
   HANSA_CO_TRY(Provider provider, parse_discovery(document, options_));
-  HANSA_CO_TRY(const std::string keys, co_await fetch_document(http_, provider.jwks_uri, options_.tls));
+  HANSA_CO_TRY(const std::string keys, co_await fetch_document(http_, provider.jwks_uri, options_, token));
   HANSA_CO_TRY(provider.keys, parse_jwks(keys));
   co_return provider;
 }

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "io/clock.h"
+#include "io/disk.h"
 #include "io/http_client.h"
 #include "io/task.h"
 #include "jose/key.h"
@@ -30,6 +31,9 @@ struct IssuerOptions {
   std::string discovery_url = {};  // Empty for the issuer followed by "/.well-known/openid-configuration".
   io::HttpTls tls = {};
   bool check_token_issuer = true;  // False accepts any "iss" in a token that the provider's keys have signed.
+  // A file with a bearer token for the requests of both documents, or empty. It is read for each fetch, because such
+  // tokens rotate. See may_receive_token().
+  std::string token_file = {};
 
   // Returns true if a token with these claims says that it comes from this provider.
   bool is_named_by(const Claims& claims) const;
@@ -52,13 +56,17 @@ struct Provider {
 };
 
 std::string discovery_url(const IssuerOptions& options);
+// Returns true if the token of `options` may be sent to `url`: the issuer's own origin, or an https server that only
+// the issuer's own certificate authority can verify. A Kubernetes API server publishes its keys at its IP address.
+// The target of a redirect never receives the token.
+bool may_receive_token(std::string_view url, const IssuerOptions& options);
 // Parses a discovery document, and leaves `keys` empty. Fails with ErrorCode::invalid.
 Result<Provider> parse_discovery(std::string_view document, const IssuerOptions& options);
 
 class Issuer {
  public:
-  // The references must outlive this object.
-  Issuer(io::HttpClient& http, io::Clock& clock, Logger& log, IssuerOptions options);
+  // The references and `disk` must outlive this object. `disk` may be null unless the options name a token file.
+  Issuer(io::HttpClient& http, io::Clock& clock, Logger& log, IssuerOptions options, io::Disk* disk = nullptr);
 
   // Returns the same pointer for as long as the provider publishes the same documents. Fails with
   // ErrorCode::unavailable if they have never been fetched, or with cancelled.
@@ -79,6 +87,7 @@ class Issuer {
 
   io::HttpClient& http_;
   io::Clock& clock_;
+  io::Disk* const disk_;
   const IssuerOptions options_;
   RefreshingCache<Provider> cache_;
 };

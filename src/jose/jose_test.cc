@@ -238,6 +238,44 @@ TEST_F(IssuerTest, IsUnavailableUntilTheFirstFetchSucceeds) {
   EXPECT_THAT(login(rsa_signer()), HasSubstr("does not list"));
 }
 
+TEST_F(IssuerTest, SendsTheCurrentTokenOfAFileButNotAfterARedirect) {
+  const std::string file = ports.write_file("token", "first\n");
+  Issuer private_issuer(ports.net.client(), ports.clock, log, {.issuer = server.url(), .token_file = file},
+                        &ports.ports().disk);
+  publish({old_key.jwk()});
+  must(ports.run(private_issuer.provider()));
+  EXPECT_THAT(server.requests(), ::testing::Each(HasSubstr("Authorization: Bearer first\r\n")));
+
+  ports.write_file("token", "second");
+  server.answer(302, "", "Location: /moved\r\n");
+  publish({new_key.jwk()});
+  ports.clock.advance(issuer_refresh_interval);
+  must(ports.run(private_issuer.provider()));
+  EXPECT_THAT(server.requests().at(2), HasSubstr("Authorization: Bearer second\r\n"));
+  EXPECT_THAT(server.requests().at(3), ::testing::Not(HasSubstr("Authorization")));
+  EXPECT_THAT(server.requests().at(4), HasSubstr("Authorization: Bearer second\r\n"));
+}
+
+TEST_F(IssuerTest, KeepsItsTokenFromAnotherOriginThatTheDocumentNames) {
+  cloud::testing::ScriptedServer other;
+  server.answer(200, json{{"issuer", server.url()}, {"jwks_uri", other.url() + "/keys"}}.dump());
+  other.answer(403);
+  Issuer private_issuer(ports.net.client(), ports.clock, log,
+                        {.issuer = server.url(), .token_file = ports.write_file("token", "secret")},
+                        &ports.ports().disk);
+  EXPECT_THAT(outcome(ports.run(private_issuer.provider())), HasSubstr("403 to a request without a token"));
+  EXPECT_THAT(other.requests().at(0), ::testing::Not(HasSubstr("secret")));
+}
+
+TEST(IssuerToken, GoesToAnotherOriginOnlyUnderTheIssuersOwnAuthority) {
+  IssuerOptions options{.issuer = "https://kubernetes.default.svc"};
+  EXPECT_TRUE(may_receive_token("https://kubernetes.default.svc:443/keys", options));
+  EXPECT_FALSE(may_receive_token("https://10.0.0.1:6443/keys", options));
+  options.tls.system_authorities = false;
+  EXPECT_TRUE(may_receive_token("https://10.0.0.1:6443/keys", options));
+  EXPECT_FALSE(may_receive_token("http://10.0.0.1:6443/keys", options));
+}
+
 TEST_F(IssuerTest, ACancelledRefreshIsLeftToTheNextCaller) {
   const auto second_is_cancelled = [](int number) -> io::Task<Result<int>> {
     if (number == 2) co_return make_error(ErrorCode::cancelled, "the caller's deadline passed");

@@ -16,10 +16,14 @@ Error bearer_setting_error(const std::string& key, const Error& cause) {
   return make_error(ErrorCode::invalid, Subject::config, "http.auth.bearer." + key + ": " + cause.message);
 }
 
-Result<void> check_workload_authority(io::Disk& disk, const bearer::WorkloadSettings& workload) {
-  if (workload.ca_file.empty()) return {};
-  const auto text = cloud::read_credential_file_now(disk, workload.ca_file);
-  if (!text) return bearer_setting_error("oidc.certificateAuthorityFile", text.error());
+Result<void> check_workload_files(io::Disk& disk, const bearer::WorkloadSettings& workload) {
+  for (const auto& [key, path] :
+       {std::pair{"oidc.certificateAuthorityFile", workload.ca_file}, {"oidc.tokenFile", workload.token_file}}) {
+    if (path.empty()) continue;
+    if (const auto text = cloud::read_credential_file_now(disk, path); !text) {
+      return bearer_setting_error(key, text.error());
+    }
+  }
   return {};
 }
 
@@ -35,7 +39,7 @@ Result<std::shared_ptr<bearer::ServerKeys>> keys_in_file(io::Disk& disk, const s
 
 Result<void> check_bearer_files(const bearer::Settings& settings) {
   const auto disk = io::asio::posix_disk();
-  for (const auto& workload : settings.workloads) HANSA_CHECK(check_workload_authority(*disk, workload));
+  for (const auto& workload : settings.workloads) HANSA_CHECK(check_workload_files(*disk, workload));
   if (!settings.key_file.empty()) HANSA_CHECK(keys_in_file(*disk, settings.key_file));
   return {};
 }
@@ -63,7 +67,7 @@ void BearerLogin::commit() {
 Result<std::vector<std::shared_ptr<bearer::TokenIssuer>>> BearerLogin::make_issuers(const bearer::Settings& wanted) {
   std::vector<std::shared_ptr<bearer::TokenIssuer>> issuers;
   for (const bearer::WorkloadSettings& workload : wanted.workloads) {
-    HANSA_CHECK(check_workload_authority(*disk_, workload));
+    HANSA_CHECK(check_workload_files(*disk_, workload));
     HANSA_TRY(bearer::ClaimMapper mapper, bearer::ClaimMapper::compile(workload.mapping));
     issuers.push_back(std::make_shared<bearer::WorkloadIssuer>(provider_for(bearer::issuer_options(workload)),
                                                                workload.audiences, std::move(mapper)));
@@ -80,7 +84,7 @@ std::shared_ptr<jose::Issuer> BearerLogin::provider_for(const jose::IssuerOption
   for (const auto& known : providers_) {
     if (auto provider = known.lock(); provider != nullptr && provider->options() == options) return provider;
   }
-  auto provider = std::make_shared<jose::Issuer>(http_client(), ports_.clock, ports_.log, options);
+  auto provider = std::make_shared<jose::Issuer>(http_client(), ports_.clock, ports_.log, options, disk_.get());
   providers_.push_back(provider);
   return provider;
 }

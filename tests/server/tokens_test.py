@@ -383,5 +383,19 @@ class Configuration(ht.TestCase):
             file.write_text(json.dumps({'storage': {'rootDirectory': 'data'}, 'http': {'auth': auth}}))
             self.assertIn(f'warning: http.auth.bearer.{message}', ht.run(ht.BINARY, 'verify', file).stderr)
 
+    def test_a_closed_issuer_gets_the_token_of_a_file(self):
+        class ClosedIssuer(tokens.WorkloadIssuer):
+            def answer(self, request):
+                return super().answer(request) if request.headers.get('Authorization') == 'Bearer own' else (403, {})
+        tls, file = ht.Certificates(self.directory / 'issuer'), self.directory / 'token'
+        issuer = self.enterContext(ClosedIssuer(tls))
+        file.write_text('expired\n')
+        workload = issuer.config(certificateAuthorityFile=str(tls.ca), tokenFile=str(file))
+        server = self.server(config={'http': {'auth': {'bearer': {'oidc': [workload]}}}})
+        status = lambda: server.request('GET', '/v2/', headers=bearer(issuer.token('job'))).status
+        self.assertEqual(status(), 503)
+        replace_file(file, 'own\n')
+        ht.wait_for(lambda: status() == 200, SECONDS, 'the rotated token is sent')
+
     def test_the_endpoint_is_absent_without_the_section(self):
         self.assertEqual(self.server().request('GET', '/zot/auth/token').status, 404)
