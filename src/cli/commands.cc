@@ -32,6 +32,7 @@
 #include "io/asio/event_loops.h"
 #include "server/application.h"
 #include "server/bearer_login.h"
+#include "server/config_report.h"
 #include "server/data_directory.h"
 #include "server/event_service.h"
 #include "server/ldap_login.h"
@@ -141,6 +142,9 @@ int verify(const std::string& file) {
     warnings.push_back(usable.error().message);
   }
   if (const auto usable = server::check_sink_files(loaded->events); !usable) warnings.push_back(usable.error().message);
+  for (const std::string& key : server::keys_awaiting_restart_of_server(*loaded)) {
+    warnings.push_back(key + ": differs from the value in the running server, and takes effect only after a restart");
+  }
   for (const auto& warning : warnings) {
     std::fprintf(stderr, "hansa: %s: warning: %s\n", file.c_str(), warning.c_str());
   }

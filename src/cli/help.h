@@ -24,7 +24,9 @@ Examples:
   hansa serve --join CACHE_URL         Run a cache node on port 5000 of all addresses
   hansa serve --mirror docker.io       Run a pull-through cache of Docker Hub on 127.0.0.1:5000)";
 
-inline constexpr const char* verify_help = R"(Reports every error in the file, and warns about keys that have no effect.
+inline constexpr const char* verify_help =
+    R"(Reports every error in the file. Warns about keys that have no effect or contradict
+another, and about changes that the running server applies only after a restart.
 
 Example:
   hansa verify config.json)";

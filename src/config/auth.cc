@@ -53,7 +53,7 @@ void Auth::adopt_reloadable(const Auth& fresh) {
   fail_delay = fresh.fail_delay;
   mtls = fresh.mtls;
   ldap = fresh.ldap;
-  if (!openid.providers.empty()) openid = fresh.openid;  // The routes exist only if there was a provider at the start.
+  if (openid_routes) openid = fresh.openid;
   secure_session = fresh.secure_session;
   bearer = fresh.bearer;
 }
@@ -62,6 +62,7 @@ Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
   Auth out;
   out.htpasswd = read_htpasswd_path(in, problems);
   out.openid = read_openid(in, http, problems);
+  out.openid_routes = !out.openid.providers.empty();
   // Registry clients cannot log in at an identity provider, so its users need API keys.
   out.api_keys = in.flag("http.auth.apikey") || !out.openid.providers.empty();
   out.secure_session = in.flag("http.auth.secureSession");

@@ -23,6 +23,7 @@ struct Auth {
   auth::CertificateSettings mtls;
   std::optional<auth::LdapSettings> ldap;
   openid::Settings openid;
+  bool openid_routes = false;  // Whether there was a provider at the start. Only then can a reload change `openid`.
   bool api_keys = false;
   bool secure_session = false;  // Cookies are restricted to HTTPS even if the request does not appear to use it.
   bearer::Settings bearer;

@@ -42,9 +42,12 @@ bearer::WorkloadSettings read_workload(const Section& section) {
                                .mapping = read_workload_mapping(section),
                                .ca_text = section.text("certificateAuthority"),
                                .ca_file = section.text("certificateAuthorityFile"),
-                               .check_token_issuer = !section.flag("skipIssuerVerification").value_or(false)};
+                               .check_token_issuer = !section.flag("skipIssuerVerification").value_or(false),
+                               .token_file = section.text("tokenFile")};
   if (const auto url = cloud::parse_url(out.issuer); !url || !url->query.empty()) {
     section.error("issuer", "must be the URL that the tokens name in \"iss\", such as https://gitlab.com");
+  } else if (!url->is_https() && !out.token_file.empty()) {
+    section.error("tokenFile", "would be sent unencrypted, because issuer does not use https; change one of them");
   } else if (!url->is_https()) {
     section.warn("issuer", "does not use https, so anyone on the network path can supply keys and log in");
   }

@@ -66,9 +66,10 @@ class Checker {
     const Key& key = *schema.key;
     if (key.state == State::ignored) problems_.warn(path, "has no effect: " + std::string(key.help));
     if (value.kind == Value::Kind::null) return {};
-    if (key.type == Type::free) return key.state == State::built ? value : Value{};
+    if (key.type == Type::free) return key.state == State::ignored ? Value{} : value;
     switch (key.type) {
-      case Type::object: return expect_map(value, path) ? object(value, schema, path) : Value{};
+      case Type::object:
+      case Type::feature: return expect_map(value, path) ? object(value, schema, path) : Value{};
       case Type::map: return expect_map(value, path) ? map(value, schema, path) : Value{};
       case Type::objects: return objects(value, schema, path);
       case Type::texts: return texts(value, path);

@@ -240,6 +240,14 @@ void check_member_secrets(const Reader& in, const Cluster& out, Problems& proble
   }
 }
 
+void derive_addresses(const ClusterDefaults& http, Cluster& out) {
+  if (http.bucket || is_any_address(http.address)) return;
+  const std::string host = http.address.contains(':') ? "[" + http.address + "]" : http.address;
+  out.url = (http.tls ? "https://" : "http://") + host + ":" + std::to_string(http.port);
+  out.peer = host + ":" + std::to_string(http.port + 1);
+  out.listen = listen_at(host);
+}
+
 void read_node(const Reader& in, const ClusterDefaults& http, Cluster& out, Problems& problems) {
   std::string url = in.text("cluster.node.url");
   while (url.ends_with('/')) url.pop_back();
@@ -287,9 +295,6 @@ void read_bucket_settings(const Reader& in, Cluster& out, Problems& problems) {
     if (!in.has(path)) continue;
     problems.error(path, "applies only to a cluster on disks, because a bucket keeps its own replicas; remove it");
   }
-  if (in.has("cluster.route"))
-    problems.warn("cluster.route", "has no effect, because every node reads the bucket itself");
-  if (in.has("cluster.limits")) problems.warn("cluster.limits", "has no effect, because a bucket needs no replication");
 }
 
 }  // namespace
@@ -305,21 +310,12 @@ std::optional<HostPort> parse_host_port(std::string_view text) {
   return HostPort{.host = std::string(host), .port = static_cast<std::uint16_t>(*port)};
 }
 
-Cluster default_cluster(const ClusterDefaults& http) {
-  Cluster out;
-  if (http.bucket || is_any_address(http.address)) return out;
-  const std::string host = http.address.contains(':') ? "[" + http.address + "]" : http.address;
-  out.url = (http.tls ? "https://" : "http://") + host + ":" + std::to_string(http.port);
-  out.peer = host + ":" + std::to_string(http.port + 1);
-  out.listen = listen_at(host);
-  return out;
-}
-
 Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& problems) {
-  Cluster out = default_cluster(http);
-  if (!in.has("cluster")) return out;
-  out.configured = true;
-  read_node(in, http, out, problems);
+  Cluster out;
+  out.configured = in.has("cluster");
+  derive_addresses(http, out);
+  // A single node needs no addresses. All other keys are read even without the section, which yields their defaults.
+  if (out.configured) read_node(in, http, out, problems);
   out.tls = read_cluster_tls(in, "cluster.tls", problems);
   read_etcd(in, out, problems);
   read_managed(in, out, problems);

@@ -78,7 +78,7 @@ struct Cluster {
   std::string hash_key;
   std::optional<ClusterTls> tls;
   io::Duration max_staleness = std::chrono::hours(1);
-  io::Duration read_lease{};  // 0 means that this node takes no read leases.
+  io::Duration read_lease = std::chrono::seconds(2);  // 0 means that this node takes no read leases.
   cluster::Route route = cluster::Route::redirect;
   ClusterPlacement placement;
   std::uint64_t backfill_rate = 0;                    // Bytes per second. 0 means unlimited.
@@ -94,8 +94,6 @@ struct ClusterDefaults {
   bool bucket = false;  // Whether the content is in a bucket.
 };
 
-// Returns the settings for a file without a "cluster" section.
-Cluster default_cluster(const ClusterDefaults& http);
 Cluster read_cluster(const Reader& in, const ClusterDefaults& http, Problems& problems);
 
 // An IPv6 `host` keeps its brackets.

@@ -6,8 +6,10 @@
 #include <fstream>
 #include <sstream>
 
+#include "base/assert.h"
 #include "config/check.h"
 #include "config/events.h"
+#include "config/interactions.h"
 #include "config/policy.h"
 #include "config/reader.h"
 #include "config/scan.h"
@@ -225,8 +227,7 @@ Result<Config> parse(const std::string& file, std::string_view text, const Refer
   const std::vector<Reference> references = expand_references(tree, sources, problems);
   // Checking a value that was not expanded would only add misleading errors.
   if (!problems.errors.empty()) return make_error(ErrorCode::invalid, Subject::config, lines(file, problems.errors));
-  const auto schema = make_schema();
-  const Value checked = check(tree, *schema, problems);
+  const Value checked = check(tree, key_schema(), problems);
   const Reader in(checked);
   Config out;
   out.file = file;
@@ -254,6 +255,9 @@ Result<Config> parse(const std::string& file, std::string_view text, const Refer
   out.policy = read_policy_settings(in, out.extensions, problems);
   out.sync = read_sync(in, problems);
   out.events = read_events(in, problems);
+  const Value given = without_defaults(checked, "");
+  out.key_values = key_values_of(given);
+  if (problems.errors.empty()) warn_about_interactions({.config = out, .in = in, .given = given, .problems = problems});
   hide_referenced_values(references, problems);
   if (!problems.errors.empty()) return make_error(ErrorCode::invalid, Subject::config, lines(file, problems.errors));
   out.warnings = problems.warnings;
@@ -280,13 +284,11 @@ Result<Config> load(const std::string& file) {
 }
 
 Config built_in(const std::string& state) {
-  Config out;
-  out.storage.root = state;
-  out.http.port = 5000;
-  out.metrics_path = "/metrics";
-  out.extensions = {.search = true, .ui = true};
-  out.cluster = default_cluster(cluster_defaults(out));
-  return out;
+  auto out = parse("", R"({"storage": {"rootDirectory": "/"}, "http": {"port": 5000},
+                           "extensions": {"metrics": {}, "search": {}, "ui": {}}})");
+  HANSA_ASSERT(out.has_value(), "the built-in configuration is invalid");
+  out->storage.root = state;
+  return *std::move(out);
 }
 
 Result<std::string> default_state_directory() {

@@ -13,6 +13,7 @@
 #include "config/auth.h"
 #include "config/cache_node.h"
 #include "config/cluster.h"
+#include "config/key_values.h"
 #include "config/limits.h"
 #include "config/references.h"
 #include "config/storage.h"
@@ -74,6 +75,7 @@ struct Config {
   std::string metrics_path;                                             // Empty disables the metrics endpoint.
   std::optional<io::Duration> scrub_interval = default_scrub_interval;  // nullopt disables the periodic scrub.
   std::vector<std::string> warnings;
+  KeyValues key_values;  // For finding the keys in which two files differ.
 };
 
 // Reads and validates a file. Fails with ErrorCode::invalid, not_found or io. The message has one line per problem.

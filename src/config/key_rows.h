@@ -11,10 +11,10 @@ namespace hansa::config::rows {
 using enum Type;
 using enum State;
 
-extern const std::array<Key, 48> storage_rows;  // Includes the top-level, log and scheduler keys.
+extern const std::array<Key, 49> storage_rows;  // Includes the top-level, log and scheduler keys.
 extern const std::array<Key, 87> driver_rows;   // storageDriver and cacheDriver.
 extern const std::array<Key, 49> cluster_rows;
-extern const std::array<Key, 110> http_rows;
+extern const std::array<Key, 111> http_rows;
 extern const std::array<Key, 41> extension_rows;
 extern const std::array<Key, 19> scan_rows;
 extern const std::array<Key, 8> cache_rows;

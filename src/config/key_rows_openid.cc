@@ -5,7 +5,7 @@ namespace hansa::config::rows {
 // clang-format off: one row per key
 const std::array<Key, 22> openid_rows =
   {{
-    {"http.auth.openid", object, built, "", "Browser login by OpenID Connect or GitHub; also enables API keys"},
+    {"http.auth.openid", object, reloaded, "", "Browser login by OpenID Connect or GitHub; also enables API keys"},
     {"http.auth.openid.callbackAllowOrigins", texts, built, "",
      "Other origins to which the browser may return after a login"},
     {"http.auth.openid.providers", map, built, "",

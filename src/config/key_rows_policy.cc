@@ -5,7 +5,7 @@ namespace hansa::config::rows {
 // clang-format off: one row per key
 const std::array<Key, 14> policy_rows =
   {{
-    {"extensions.policy", object, built, "", "Immutable tags and conditions for pulls, by repository"},
+    {"extensions.policy", object, reloaded, "", "Immutable tags and conditions for pulls, by repository"},
     {"extensions.policy.enable", boolean, built, "true", "Apply the rules"},
     {"extensions.policy.rules", objects, built, "", "Rules; each one that matches a repository applies to it"},
     {"extensions.policy.rules.repositories", texts, built, "",

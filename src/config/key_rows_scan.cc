@@ -5,7 +5,7 @@ namespace hansa::config::rows {
 // clang-format off: one row per key
 const std::array<Key, 19> scan_rows =
   {{
-    {"extensions.search.cve", object, built, "",
+    {"extensions.search.cve", feature, built, "",
      "Scan images for vulnerabilities with trivy; off if this section is absent"},
     {"extensions.search.cve.updateInterval", duration, built, "2h",
      "Interval between checks for new databases; at least 2h"},

@@ -5,7 +5,7 @@ namespace hansa::config::rows {
 // clang-format off: one row per key
 const std::array<Key, 51> sync_rows =
   {{
-    {"extensions.sync", object, built, "", "Mirror other registries"},
+    {"extensions.sync", object, reloaded, "", "Mirror other registries"},
     {"extensions.sync.enable", boolean, built, "true", "Mirror the registries below"},
     {"extensions.sync.downloadDir", text, accepted, "", "No effect, because blobs go straight to the store"},
     {"extensions.sync.credentialsFile", text, built, "", "JSON file with a username and a password for each host"},
@@ -79,11 +79,11 @@ const std::array<Key, 51> sync_rows =
      "Type of the token that is exchanged; a JWT by default"},
     {"extensions.sync.registries.oauth2CredentialHelper.requestedTokenType", text, built, "",
      "Type of the token that an exchange returns; an access token by default"},
-    {"extensions.sync.registries.stream", boolean, accepted, "",
+    {"extensions.sync.registries.stream", boolean, accepted, "true",
      "No effect, because blobs are always streamed, also over plain HTTP"},
     {"extensions.sync.registries.maxConcurrentStreams", integer, accepted, "",
      "No effect, because every download is streamed; see reqConcurrent"},
-    {"extensions.sync.registries.preserveDigest", boolean, accepted, "",
+    {"extensions.sync.registries.preserveDigest", boolean, accepted, "true",
      "No effect, because manifests are never converted"},
     {"extensions.sync.registries.disableHTTP2", boolean, accepted, "",
      "No effect, because upstreams are always reached with HTTP/1.1"},

@@ -45,7 +45,8 @@ nlohmann::ordered_json object_of(const Schema& schema) {
 
 nlohmann::ordered_json type_of(const Schema& schema) {
   switch (schema.key->type) {
-    case Type::object: return object_of(schema);
+    case Type::object:
+    case Type::feature: return object_of(schema);
     case Type::map: {
       const auto any = schema.children.find("*");
       return {{"type", "object"}, {"additionalProperties", object_of(*any->second)}};
@@ -68,6 +69,7 @@ nlohmann::ordered_json describe(const Schema& schema) {
   std::string help(key.help);
   if (!key.drivers.empty()) help += " (" + std::string(key.drivers) + ")";
   if (!help.empty()) out["description"] = help;
+  if (key.state == State::reloaded) out["$comment"] = "A change needs no restart.";
   if (key.fallback.empty()) return out;
   const auto flag = key.type == Type::boolean ? parse_bool(key.fallback) : std::nullopt;
   const auto whole = key.type == Type::integer ? parse_integer(key.fallback) : std::nullopt;
@@ -79,6 +81,17 @@ nlohmann::ordered_json describe(const Schema& schema) {
     out["default"] = std::string(key.fallback);
   }
   return out;
+}
+
+Schema make_schema() {
+  Schema root;
+  for (const Key* key : key_table()) {
+    if (!is_store_key(key->path)) continue;
+    insert(root, std::string(sub_stores) + ".*." + std::string(key->path.substr(store_prefix.size())), *key);
+  }
+  // A row for a key of the sub-paths replaces the row of the default store.
+  for (const Key* key : key_table()) insert(root, key->path, *key);
+  return root;
 }
 
 }  // namespace
@@ -98,14 +111,9 @@ std::vector<const Key*> key_table() {
   return keys;
 }
 
-std::unique_ptr<Schema> make_schema() {
-  auto root = std::make_unique<Schema>();
-  for (const Key* key : key_table()) insert(*root, key->path, *key);
-  for (const Key* key : key_table()) {
-    if (!is_store_key(key->path)) continue;
-    insert(*root, std::string(sub_stores) + ".*." + std::string(key->path.substr(store_prefix.size())), *key);
-  }
-  return root;
+const Schema& key_schema() {
+  static const Schema schema = make_schema();
+  return schema;
 }
 
 std::string print_json_schema() {
@@ -113,7 +121,7 @@ std::string print_json_schema() {
   out["$schema"] = "http://json-schema.org/draft-07/schema#";
   out["title"] = "hansa configuration";
   out["$comment"] = "Keys are case-insensitive. A duration is a string such as \"1h30m\" or a number of nanoseconds.";
-  out.update(object_of(*make_schema()));
+  out.update(object_of(key_schema()));
   return out.dump(2) + "\n";
 }
 

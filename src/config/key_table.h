@@ -15,6 +15,7 @@ namespace hansa::config {
 
 enum class Type : std::uint8_t {
   object,   // Has only the keys listed below it.
+  feature,  // An object that turns something on by its presence, even if it is empty.
   map,      // Has arbitrary keys. Each value is an object with the keys below "*".
   objects,  // A list of objects.
   free,     // Any value.
@@ -27,9 +28,10 @@ enum class Type : std::uint8_t {
 };
 
 enum class State : std::uint8_t {
-  built,     // Implemented.
-  accepted,  // Accepted for compatibility with zot; needs no action.
-  ignored,   // Accepted with a warning.
+  built,     // Implemented. A change needs a restart, unless the key is in a section that is `reloaded`.
+  reloaded,  // Implemented. A change to it, or to a key below it, needs no restart.
+  accepted,  // Has no effect, and causes a warning unless it has its default. The help starts with "No effect".
+  ignored,   // Has no effect, and always causes a warning.
 };
 
 struct Key {
@@ -49,7 +51,7 @@ struct Schema {
   std::string name;                                         // As spelled in the table.
   std::map<std::string, std::unique_ptr<Schema>> children;  // By lower-case name, or "*" for a map.
 };
-std::unique_ptr<Schema> make_schema();
+const Schema& key_schema();
 
 // Returns the table as an indented JSON Schema (draft 7) with a final newline.
 std::string print_json_schema();

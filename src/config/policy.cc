@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "catalog/records/object_records.h"
+#include "config/key_values.h"
 #include "config/section.h"
 #include "config/units.h"
 
@@ -143,7 +144,8 @@ policy::Settings read_policy_settings(const Reader& in, const Extensions& extens
   if (out.rules.size() > max_policy_rules) {
     section.error("rules", "may have at most " + std::to_string(max_policy_rules) + " entries");
   }
-  if (!out.rules.empty()) out.canonical += canonical_text(*section.find("rules"));
+  if (!out.rules.empty())
+    out.canonical += canonical_text(without_defaults(*section.find("rules"), "extensions.policy.rules"));
   return out;
 }
 

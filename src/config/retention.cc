@@ -2,6 +2,7 @@
 
 #include <limits>
 
+#include "config/key_values.h"
 #include "config/units.h"
 
 namespace hansa::config {
@@ -98,7 +99,7 @@ RetentionSection read_retention(const Reader& in, io::Duration gc_delay, Problem
   out.delay = gc_delay;
   const Value* tree = in.find("storage.retention");
   if (tree == nullptr) return out;
-  out.canonical = canonical_text(*tree);
+  out.canonical = canonical_text(without_defaults(*tree, "storage.retention"));
   if (in.has("storage.retention.delay")) out.delay = in.duration("storage.retention.delay");
   if (out.delay < io::Duration::zero()) problems.error("storage.retention.delay", "must not be negative");
   out.rules.dry_run = in.flag("storage.retention.dryRun");

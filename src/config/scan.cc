@@ -46,9 +46,6 @@ scan::TrivySettings read_trivy(const Section& trivy) {
   out.ignore_file = trivy.text("ignoreFile");
   out.comprehensive = read_choice(trivy, "detectionPriority", "precise", "comprehensive");
   out.removed_packages = trivy.flag("scanRemovedPkgs").value_or(false);
-  if (trivy.flag("includeDevDeps").value_or(false)) {
-    trivy.warn("includeDevDeps", "has no effect, because trivy has this option only for source trees, not for images");
-  }
   if (const Section sbom = trivy.object("sbom"); sbom.flag("enable").value_or(false)) {
     const bool cyclonedx = read_choice(sbom, "format", "spdx-json", "cyclonedx");
     out.sbom = cyclonedx ? scan::SbomFormat::cyclonedx : scan::SbomFormat::spdx_json;

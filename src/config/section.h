@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,6 +32,12 @@ class Section {
   const Value* find(std::string_view key) const { return value_ == nullptr ? nullptr : value_->find(key); }
   void error(std::string_view key, std::string_view what) const { problems_.error(path_of(key), what); }
   void warn(std::string_view key, std::string_view what) const { problems_.warn(path_of(key), what); }
+  // Warns about each of `keys` that is present. `reason` continues "has no effect" and ends with a remedy.
+  void warn_unused(std::initializer_list<std::string_view> keys, const std::string& reason) const {
+    for (const std::string_view key : keys) {
+      if (find(key) != nullptr) warn(key, "has no effect " + reason);
+    }
+  }
   Section object(std::string_view key) const { return {find(key), path_of(key), problems_}; }
 
   std::vector<Section> objects(std::string_view key) const {

@@ -26,7 +26,7 @@ std::optional<maintenance::TimeWindow> read_gc_window(const Reader& in, Problems
 }
 
 void warn_without_gc(const Reader& in, const std::string& section, Problems& problems) {
-  const std::string what = "has no effect while " + section + ".gc is false";
+  const std::string what = "has no effect while " + section + ".gc is false; set that to true, or remove this key";
   for (const char* key : {"storage.gcDelay", "storage.gcInterval"}) {
     if (in.has(key) && in.duration(key) != io::Duration::zero()) problems.warn(key, what);
   }
@@ -60,8 +60,8 @@ void read_collection(const Reader& in, StoreSettings& out, Problems& problems) {
 }
 
 // Reads the store whose keys `in` has under "storage". `section` is their place in the file.
-void read_store(const Reader& in, const std::string& section, bool gc_default, StoreSettings& out, Problems& problems) {
-  out.gc = in.has("storage.gc") ? in.flag("storage.gc") : gc_default;
+void read_store(const Reader& in, const std::string& section, StoreSettings& out, Problems& problems) {
+  out.gc = in.flag(in.has("storage.gc") || section == "storage" ? "storage.gc" : "storage.subPaths.*.gc");
   read_collection(in, out, problems);
   if (!out.gc) warn_without_gc(in, section, problems);
   out.bucket = read_storage_driver(in, problems);
@@ -95,7 +95,7 @@ SubPath read_sub_path(const std::string& route, const Value& value, const std::s
   Problems own;
   SubPath out;
   out.route = route;
-  read_store(in, section, /*gc_default=*/false, out, own);
+  read_store(in, section, out, own);
   if (in.has("storage.cacheDriver")) {
     own.warn("storage.cacheDriver", "has no effect, because all stores share the metadata of the default store");
   }
@@ -171,7 +171,7 @@ std::string absolute_directory(const std::string& path) {
 
 Storage read_storage(const Reader& in, Problems& problems) {
   Storage out;
-  read_store(in, "storage", /*gc_default=*/true, out, problems);
+  read_store(in, "storage", out, problems);
   out.verify_every = in.duration("storage.verifyEvery");
   if (out.verify_every < io::Duration::zero()) problems.error("storage.verifyEvery", "must not be negative");
   out.cache_size = read_cache_size(in, problems);

@@ -159,7 +159,7 @@ TEST(StorageConfig, NodesOnABucketNeedNoAddressesAndNoHashKey) {
   EXPECT_EQ(any.cluster.secret_file, "/s");
   const Config example = valid("{'http':{'port':9000},'cluster':{'hashKey':'loremipsumdolors'}}");
   EXPECT_EQ(example.cluster.url + example.cluster.peer, "");
-  EXPECT_THAT(example.warnings, testing::IsEmpty());
+  EXPECT_THAT(example.warnings, testing::ElementsAre(testing::StartsWith("cluster.hashKey: has no effect")));
   EXPECT_EQ(valid("{'cluster':{'node':{'url':'http://a:1'}}}").cluster.peer, "");
   EXPECT_EQ(valid("{'cluster':{'node':{'peer':'a:1'}}}").cluster.listen, "0.0.0.0");
   EXPECT_TRUE(valid("{'cluster':{'metadata':{'etcd':{'endpoints':['e:2379']}}}}").cluster.etcd);

@@ -18,11 +18,11 @@ upstream::OAuth2Settings read_oauth2(const Section& in) {
   return {.token_url = in.text("tokenURL"),
           .assertion_file = in.text("assertionFile"),
           .signing_file = in.text("signingFile"),
-          .grant_type = in.text("grantType"),
+          .grant_type = in.optional_text("grantType").value_or(std::string(upstream::grant_type::client_credentials)),
           .client_id = in.text("clientID"),
           .client_secret_file = in.text("clientSecretFile"),
           .scopes = in.texts("scopes"),
-          .username = in.text("username"),
+          .username = in.optional_text("username").value_or("<token>"),
           .audience = in.text("audience"),
           .subject_token_type = in.text("subjectTokenType"),
           .requested_token_type = in.text("requestedTokenType")};
@@ -84,6 +84,7 @@ mirror::ContentSettings read_content(const Section& in) {
                               .semver = tags.flag("semver"),
                               .destination = in.text("destination"),
                               .strip_prefix = in.flag("stripPrefix").value_or(false)};
+  if (out.semver == false) out.semver.reset();  // Members compare this, so the default has one form.
   if (in.find("platforms") != nullptr) out.platforms = in.texts("platforms");
   return out;
 }

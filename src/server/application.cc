@@ -31,6 +31,7 @@
 #include "server/metadata_restore.h"
 #include "server/node_numbers.h"
 #include "server/node_options.h"
+#include "server/process_metrics.h"
 #include "server/search_metrics.h"
 #include "server/service_manager.h"
 #include "server/socket_activation.h"
@@ -119,8 +120,7 @@ Application::~Application() {
 }
 
 Result<void> Application::start() {
-  for (const auto& warning : config_.warnings)
-    log_.warn("configuration warning", {{"path", config_.file}, {"warning", warning}});
+  config_report_.log_warnings(config_);
   HANSA_TRY(inherited_socket_, activated_socket(config_.http.port, log_));
   if (!config_.audit_output.empty()) {
     HANSA_TRY(audit_, ServerLog::open(clock_, {.level = LogLevel::info, .file = config_.audit_output, .text = false}));
@@ -301,6 +301,7 @@ void Application::serve_api() {
   metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
       .version = std::string(program_version), .spec_version = std::string(config::spec_version), .commit = ""});
   metrics_->set_source([this] { return numbers(); });
+  add_process_metrics(metrics_->registry());
   if (node_->search() != nullptr) add_search_metrics(metrics_->registry(), *node_->search());
   extensions_->add_metrics(metrics_->registry());
   api::Services services{.registry = node_->mirror()->registry(),
@@ -371,6 +372,7 @@ Result<void> Application::open_admin_socket() {
                              return cluster_command(std::move(verb), std::move(argument));
                            }});
   admin_services_->verbs = extensions_->admin_verbs();
+  admin_services_->verbs.merge(config_report_.admin_verbs());
   admin_services_->backup_source = backup::make_node_source(*node_, *disk_, *random_, directory_);
   auto control = admin::AdminSocket::open(directory_);
   if (!control) {  // Some file systems do not support Unix sockets.

@@ -27,6 +27,7 @@
 #include "metrics/server_metrics.h"
 #include "node/node.h"
 #include "server/certificate_expiries.h"
+#include "server/config_report.h"
 #include "server/extensions.h"
 #include "server/hydration.h"
 #include "server/log.h"
@@ -87,6 +88,7 @@ class Application {
   EffectiveLimits limits_;       // The effective limits.
   io::Clock& clock_;
   ServerLog& log_;
+  ConfigReport config_report_{config_, log_};
   std::unique_ptr<ServerLog> audit_;  // Null if there is no audit log.
   std::unique_ptr<io::Random> random_;
   std::unique_ptr<io::Disk> disk_;

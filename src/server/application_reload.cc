@@ -1,39 +1,15 @@
 // Reloads the configuration, the passwords, the certificates and the log files of a running server.
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "server/application.h"
 #include "server/cluster_settings.h"
 
 namespace hansa::server {
 namespace {
-
-config::Storage without_hydration(config::Storage storage) {
-  storage.hydrate_blobs = false;
-  for (config::SubPath& path : storage.sub_paths) path.hydrate_blobs = false;
-  return storage;
-}
-
-// Returns whether the configurations differ in a setting that a reload cannot change.
-bool needs_restart(const config::Config& a, const config::Config& b) {
-  const auto tls = [](const config::Config& c) { return c.http.tls.value_or(http::TlsFiles{}); };
-  const bool same_tls =
-      tls(a).certificate == tls(b).certificate && tls(a).key == tls(b).key && tls(a).client_ca == tls(b).client_ca;
-  const bool same_storage = without_hydration(a.storage) == without_hydration(b.storage);
-  // A member needs the list of nodes only before it joins, so adding a node requires no restart of the others.
-  config::Cluster cluster = b.cluster;
-  if (cluster.discovery && a.cluster.discovery) cluster.discovery->nodes = a.cluster.discovery->nodes;
-  cluster.placement.replicas = a.cluster.placement.replicas;
-  config::Auth auth = a.http.auth;
-  auth.adopt_reloadable(b.http.auth);
-  return !same_storage || auth != b.http.auth || a.http.rate_limits != b.http.rate_limits ||
-         a.http.address != b.http.address || a.http.port != b.http.port || a.http.allow_origin != b.http.allow_origin ||
-         a.http.external_url != b.http.external_url || a.http.transfer_timeout != b.http.transfer_timeout ||
-         a.http.limits != b.http.limits || !same_tls || a.log_output != b.log_output ||
-         a.audit_output != b.audit_output || a.metrics_path != b.metrics_path || a.scrub_interval != b.scrub_interval ||
-         a.http.shutdown_timeout != b.http.shutdown_timeout || a.cluster != cluster || a.extensions != b.extensions;
-}
 
 // Returns whether applying `fresh` without a restart would remove all access rules, admit all clients, or lock out all
 // users. The users of `fresh` may depend on its TLS settings, which a reload does not change, and a partly written file
@@ -93,14 +69,13 @@ void Application::reload() {
     if (!fresh) {
       log_.error("failed to reload the configuration; keeping the previous one", {{"error", fresh.error().message}});
     } else {
-      if (needs_restart(config_, *fresh)) {
-        log_.warn("some configuration changes take effect only after a restart", {{"path", config_.file}});
-      }
+      std::vector<std::string_view> held;  // The sections that this reload leaves alone, although it could change them.
       if (auth_change_needs_restart(config_.http, fresh->http)) {
         log_.error(
             "the new authentication settings need a restart; keeping the previous users and permissions, because a "
             "partial change could grant too much access or lock out all users",
             {{"path", config_.file}});
+        held = {"http.accessControl", "http.auth", "http.realm"};
       } else {
         config_.http.policy = fresh->http.policy;
         config_.http.realm = fresh->http.realm;
@@ -118,6 +93,11 @@ void Application::reload() {
         all_read = false;
       }
       config_.policy = *policies_.get();
+      if (config_.policy.canonical != fresh->policy.canonical) {
+        held.insert(held.end(), {"extensions.policy", "extensions.lint", "storage.maxRepos", "storage.maxRepoBytes",
+                                 "storage.subPaths"});
+      }
+      config_report_.log_reload(*fresh, held);
       io::asio::run_and_wait(loops_->executor(0), update_node_rules(node_.get(), reloadable_rules(config_)));
     }
   }

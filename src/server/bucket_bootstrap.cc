@@ -83,9 +83,6 @@ Result<void> BucketBootstrap::open_peers() {
   options.limits.response_timeout = peer_answer_limit;
   options.tls = peer_tls();
   options.identity_is_host = true;
-  if (config_.cluster.tls && !options.tls) {
-    env_.log.warn("cluster.tls has no effect without http.tls or cluster.node.peer; nodes use plain HTTP");
-  }
   auto peers = peer::HttpPeers::make(env_.loops, env_.random, std::move(options),
                                      [this](const io::NodeId& id) { return peer_directory_.find(id); });
   if (!peers) return std::move(peers).error().with_context("cluster.tls");

@@ -64,12 +64,11 @@ CacheApplication::~CacheApplication() {
 }
 
 Result<void> CacheApplication::start() {
-  for (const auto& warning : config_.warnings) {
-    log_.warn("configuration warning", {{"path", config_.file}, {"warning", warning}});
-  }
+  config_report_.log_warnings(config_);
   HANSA_TRY(cache::JoinUrl join, cache::parse_join_url(config_.cache->join));
   tls_to_stores_ = join.servers.front().tls;
-  watch_->add({config_.cache->cacert});
+  watch_->add({config_.file, config_.cache->cacert});
+  watch_->add(config_.referenced_files);
   if (const auto& tls = config_.http.tls) watch_->add({tls->certificate, tls->key, tls->client_ca});
   HANSA_CHECK(lock_directory());
   HANSA_CHECK(open_clients());
@@ -146,6 +145,18 @@ Result<void> CacheApplication::read_client_authority() {
   return {};
 }
 
+void CacheApplication::reload_configuration() {
+  if (config_.file.empty()) return;
+  const auto fresh = config::load(config_.file);
+  if (!fresh) {
+    log_.error("failed to reload the configuration; keeping the previous one", {{"error", fresh.error().message}});
+    return;
+  }
+  watch_->add(fresh->referenced_files);
+  log_.set_level(fresh->log_level);
+  config_report_.log_reload(*fresh, {});
+}
+
 Result<void> CacheApplication::reload_certificates() {
   if (tls_to_stores_) HANSA_CHECK(to_stores_->reload_tls());
   if (!config_.http.tls) return {};
@@ -169,8 +180,9 @@ void CacheApplication::run() {
     if (const auto reopened = log_.reopen(); !reopened) {
       log_.error("failed to reopen the log file", {{"error", reopened.error().message}});
     }
+    reload_configuration();
     if (const auto reloaded = reload_certificates(); reloaded) {
-      log_.info("reloaded the certificates; other settings of a cache node need a restart");
+      log_.info("reloaded the certificates");
     } else {
       log_.error("failed to reload the certificates", {{"error", reloaded.error().message}});
     }

@@ -1,8 +1,8 @@
 // CacheApplication is one running cache node. It owns the real I/O ports, the HTTP clients and the listener, as
 // Application does for a store node.
 //
-// SIGHUP, or a change to a certificate file, reloads the certificates. SIGHUP also reopens the log. All other settings
-// need a restart.
+// SIGHUP, or a change to the configuration or a certificate file, reloads the certificates and the log level, and
+// reopens the log. All other settings need a restart.
 //
 // Thread safety: use it on the main thread only, and call block_signals() before any other thread starts.
 #pragma once
@@ -17,6 +17,7 @@
 #include "http/server/server.h"
 #include "io/asio/event_loops.h"
 #include "io/disk.h"
+#include "server/config_report.h"
 #include "server/log.h"
 #include "server/watch.h"
 
@@ -39,12 +40,14 @@ class CacheApplication {
   Result<void> listen();
   Result<cache::CacheNode::Options> node_options(cache::JoinUrl join) const;
   Result<void> read_client_authority();
+  void reload_configuration();
   Result<void> reload_certificates();
   void notify(std::string_view state);
 
   const config::Config config_;
   io::Clock& clock_;
   ServerLog& log_;
+  ConfigReport config_report_{config_, log_};
   const std::unique_ptr<io::Random> random_;
   const std::unique_ptr<io::Disk> disk_;
   const std::unique_ptr<FileWatch> watch_;

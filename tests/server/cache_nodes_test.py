@@ -380,6 +380,13 @@ class Commands(Case):
             file.write_text(json.dumps({'role': 'cache'} | config))
             self.assertIn(f': {key}: ', ht.run(ht.BINARY, 'verify', file, check=False).stderr)
 
+    def test_a_reload_names_the_keys_that_wait_for_a_restart(self):
+        self.start_store()
+        node = self.start_node()
+        ht.merge(node.config, {'storage': {'cacheSize': '123MiB'}})
+        node.config_file.write_text(json.dumps(node.config))
+        ht.wait_for(lambda: '"storage.cacheSize"' in node.log(), ht.START_SECONDS, 'the key is named')
+
     def test_the_metrics_are_documented(self):
         self.start_store()
         node = self.start_node()

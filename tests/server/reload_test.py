@@ -1,4 +1,5 @@
 """Tests that changes to users, permissions and configuration apply without a restart, and that invalid ones do not."""
+import itertools
 import json
 import os
 import shutil
@@ -161,6 +162,43 @@ class Reload(ht.TestCase):
         server.process.send_signal(signal.SIGHUP)
         self.until(lambda: 'take effect only after a restart' in server.log())
         self.assertEqual(server.request('GET', '/v2/').status, 200)
+
+    def reload_and_read(self, server, message, field):
+        """Installs `server.config`, and returns a field of the log lines with this message from the reload."""
+        def logged():
+            return [json.loads(line) for line in server.log().splitlines() if line.startswith('{') and line.endswith('}')]
+        # A new warning marks the reload of this version, because one change can cause several reloads.
+        version = server.config['distSpecVersion'] = f'0.{len(logged())}'
+        (server.directory / 'next').write_text(json.dumps(server.config))
+        os.replace(server.directory / 'next', server.config_file)
+
+        def of_this_reload():
+            return list(itertools.dropwhile(lambda line: f'"{version}"' not in line.get('warning', ''), logged()))
+        self.until(lambda: any(line['message'] == 'loaded new configuration settings' for line in of_this_reload()), 60)
+        return {line[field] for line in of_this_reload() if line['message'] == message}
+
+    def test_each_reload_names_exactly_the_keys_that_wait_for_a_restart(self):
+        server = self.server(users={'alice': 'a'}, config={'log': {'level': 'info'}})
+        waiting = lambda: self.reload_and_read(server, 'some configuration changes take effect only after a restart', 'keys')
+        server.config['http'] |= {'allowOrigin': 'https://ui.example', 'limits': {'uploads': 7}, 'realm': 'reloaded'}
+        self.assertEqual(waiting(), {'http.allowOrigin, http.limits.uploads'})
+        server.config['storage']['maxRepos'] = 5
+        self.assertEqual(waiting(), {'http.allowOrigin, http.limits.uploads'})
+        self.assertRegex(ht.run(ht.BINARY, 'verify', server.config_file).stderr, 'http.limits.uploads: .* after a restart')
+        del server.config['http']['allowOrigin']
+        server.config['http']['limits']['uploads'] = 1000  # the default
+        self.assertEqual(waiting(), set())
+        self.assertNotIn('restart', ht.run(ht.BINARY, 'verify', server.config_file).stderr)
+        del server.config['http']['auth']  # A reload never removes the last login.
+        self.assertEqual(waiting(), {'http.auth.htpasswd.path'})
+
+    def test_a_reload_logs_the_warnings_of_verify(self):
+        server = self.server(config={'log': {'level': 'info'}})
+        server.config['extensions'] = server.config.get('extensions', {}) | {'lint': {}}
+        logged = self.reload_and_read(server, 'configuration warning', 'warning')
+        printed = ht.run(ht.BINARY, 'verify', server.config_file).stderr
+        self.assertIn('extensions.lint: has no effect', printed)
+        self.assertEqual(logged, {line.split(': warning: ')[1] for line in printed.splitlines()})
 
     def test_sighup_reopens_the_log_and_the_level_can_change(self):
         log = self.directory / 'own.log'
