@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} runs but is not ready.'
           runbook_url: docs/how-to/runbook.md#hansanodenotready
+      - alert: HansaHealthCheckFailing
+        expr: hansa_health_check_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} fails the health check {{ $labels.check }}.'
+          runbook_url: docs/how-to/runbook.md#hansahealthcheckfailing
       - alert: HansaServerErrors
         expr: |-
           sum by (namespace, job) (rate(zot_http_requests_total{job=~".*hansa.*", code=~"5.."}[5m]))

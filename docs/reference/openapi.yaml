@@ -556,6 +556,9 @@ components:
         role: {type: string}
         state: {type: string}
         alive: {type: boolean}
+        ready: {description: 'Whether its /readyz succeeds, or null if a live member does not report it.'}
+        unready_reason: {type: string}
+        faults: {type: object, description: The error of each health check that it fails.}
         in_layout: {type: boolean}
         zone: {type: string}
         weight: {type: integer}

@@ -41,9 +41,9 @@ struct Services {
   metrics::ServerMetrics& metrics;
   Logger& log;
   io::Clock& clock;
-  // Checks for /livez, /readyz and /startupz. An empty function counts as true.
+  // Checks for /livez, /readyz and /startupz. An empty function counts as success.
   std::function<bool()> live;
-  std::function<bool()> ready;
+  std::function<std::string()> unready_reason;  // Returns the end of a sentence that begins with "this node", or "".
   std::function<bool()> started;
   Options options;
   // Returns the JSON for GET /v2/_hansa/cluster (see cluster/status/status.h).

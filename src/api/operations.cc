@@ -7,11 +7,11 @@
 namespace hansa::api {
 namespace {
 
-Result<http::Response> health(const std::function<bool()>& good, std::string_view what) {
+Result<http::Response> health(bool good, std::string_view what) {
   http::Response response;
   response.headers.add("Content-Type", "text/plain; charset=utf-8");
   response.headers.add("Cache-Control", "no-store");
-  if (good && !good()) {
+  if (!good) {
     response.status = 503;
     response.headers.add("Retry-After", std::string(retry_after_seconds));
     response.body = "not " + std::string(what) + "\n";
@@ -22,7 +22,8 @@ Result<http::Response> health(const std::function<bool()>& good, std::string_vie
 }
 
 io::Task<Result<http::Response>> ready(Call& call) {
-  HANSA_CO_TRY(http::Response response, health(call.services.ready, "ready yet"));
+  const std::string reason = call.services.unready_reason ? call.services.unready_reason() : std::string();
+  HANSA_CO_TRY(http::Response response, health(reason.empty(), "ready: this node " + reason));
   if (!call.services.options.node.empty()) response.headers.add(std::string(node_header), call.services.options.node);
   // HAProxy lets running requests finish only if a health check fails with 404 (`http-check disable-on-404`).
   if (response.status == 503 && call.request.query.get("unready") == "404") response.status = 404;
@@ -30,7 +31,7 @@ io::Task<Result<http::Response>> ready(Call& call) {
 }
 
 io::Task<Result<http::Response>> started(Call& call) {
-  co_return health(call.services.started, "started yet");
+  co_return health(!call.services.started || call.services.started(), "started yet");
 }
 
 io::Task<Result<http::Response>> scrape(Call& call) {
@@ -54,7 +55,7 @@ io::Task<Result<http::Response>> members(Call& call) {
 }  // namespace
 
 io::Task<Result<http::Response>> check_liveness(Call& call) {
-  co_return health(call.services.live, "live");
+  co_return health(!call.services.live || call.services.live(), "live");
 }
 
 std::vector<Route> operation_routes(const std::string& metrics_path) {

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/redact.h"
 #include "registry/refusals.h"
 
 namespace hansa::api {
@@ -136,7 +137,8 @@ std::string description_of(const Error& error, int status) {
     return "the registry's disk is full, so pushes fail; pulls and deletes still work. Ask the administrator to free "
            "space; the server's log names the file";
   }
-  return error.message;
+  // A failure may quote the error of a file or of a peer. Other messages quote only what the client has sent.
+  return status > 500 || error.subject == Subject::file ? without_paths(error.message) : error.message;
 }
 
 }  // namespace

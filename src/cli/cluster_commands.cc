@@ -65,7 +65,8 @@ std::string missing_text(const nlohmann::json& member) {
   constexpr double megabyte = 1e6;
   char bytes[32];
   std::snprintf(bytes, sizeof bytes, "%.1f MB", repair.value("pending_bytes", 0.0) / megabyte);
-  std::string out = std::to_string(pending) + (pending == 1 ? " blob, " : " blobs, ") + bytes;
+  std::string out = (repair.value("scanning", false) ? "at least " : "") + std::to_string(pending) +
+                    (pending == 1 ? " blob, " : " blobs, ") + bytes;
   const auto left = repair.find("seconds_left");
   if (left != repair.end() && left->is_number()) out += ", " + left->dump() + " s left";
   return out;
@@ -186,6 +187,14 @@ void print_format(const nlohmann::json& status) {
   std::printf("%s\n", line.c_str());
 }
 
+void print_unready_members(const nlohmann::json& status) {
+  for (const auto& member : status.value("members", nlohmann::json::array())) {
+    if (member.value("unready_reason", "").empty()) continue;
+    std::printf("not ready: member %s %s\n", member_name(status, text(member, "id")).c_str(),
+                text(member, "unready_reason").c_str());
+  }
+}
+
 void print_status(const nlohmann::json& status) {
   std::printf("%s\n\n", headline(status).c_str());
   if (status.contains("bucket")) {
@@ -223,6 +232,7 @@ void print_status(const nlohmann::json& status) {
   for (const auto& line : problems) {
     std::printf("degraded: %s\n", line.c_str());
   }
+  print_unready_members(status);
   for (const auto& rule : status.value("drift", nlohmann::json::array())) {
     std::printf("drift: %s differs between members: %s\n", text(rule, "rule").c_str(),
                 drift_groups(status, rule).c_str());

@@ -250,6 +250,32 @@ std::vector<std::string> degraded(const ClusterState& cluster) {
   return out;
 }
 
+VoterDuty duty_of(const ClusterState& cluster, const std::string& node) {
+  const auto own =
+      std::ranges::find_if(cluster.voters, [&](const Voter& one) { return owner_of(cluster, one) == node; });
+  if (own == cluster.voters.end()) {
+    const VoterNode* self = node_of(cluster, node);
+    const auto is_predecessor = [&](const Voter& voter) {
+      const VoterNode* owner = node_of(cluster, owner_of(cluster, voter));
+      return self != nullptr && owner != nullptr && catalog::is_same_address(owner->address, self->address);
+    };
+    const bool needed = count_voters(cluster) < cluster.wanted || std::ranges::any_of(cluster.voters, is_predecessor);
+    return {.wait = needed ? "is waiting to become an etcd voter" : ""};
+  }
+  if (own->learner) return {.wait = "is waiting until its etcd has caught up and votes"};
+  const auto votes = [](const Voter& voter) { return !voter.learner && voter.responding && voter.has_leader; };
+  if (votes(*own)) {
+    const bool behind = own->applied + promote_lag < cluster.leader_applied;
+    return {.wait = behind ? "is waiting until its etcd has caught up" : ""};
+  }
+  VoterDuty duty{.wait = "is waiting until its etcd runs and votes", .down = !own->responding};
+  if (static_cast<std::size_t>(std::ranges::count_if(cluster.voters, votes)) > count_voters(cluster) / 2) {
+    duty.error = own->responding ? "its etcd has no contact with the other voters; check the network"
+                                 : "its etcd does not respond; see the node's log and etcd.log";
+  }
+  return duty;
+}
+
 bool may_stop(const ClusterState& cluster, const std::string& node) {
   const auto own = [&](const Voter& voter) { return !voter.learner && owner_of(cluster, voter) == node; };
   const auto found = std::ranges::find_if(cluster.voters, own);

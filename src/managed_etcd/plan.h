@@ -49,6 +49,7 @@ struct Voter {  // A member of etcd: a voter or a learner.
   std::uint64_t applied = 0;           // The applied Raft index.
   std::uint64_t db_size = 0;           // The size of the database file in bytes.
   std::uint64_t db_in_use = 0;
+  bool has_leader = false;  // Whether it knows a leader, which shows that it is in contact with the other voters.
 };
 
 struct VoterNode {  // A node of the Hansa cluster.
@@ -87,5 +88,13 @@ VoterStep next_step(const ClusterState& cluster);
 std::vector<std::string> degraded(const ClusterState& cluster);
 // Returns true if etcd keeps its quorum without the voter of `node`.
 bool may_stop(const ClusterState& cluster, const std::string& node);
+
+// Whether a node does its part in etcd. The texts are ends of sentences that begin with "this node".
+struct VoterDuty {
+  std::string wait = {};   // Not empty if the node should vote, but does not or has not caught up.
+  std::string error = {};  // Not empty if the other voters have a quorum in which its voter takes no part.
+  bool down = false;       // It is a voter, and its etcd does not respond.
+};
+VoterDuty duty_of(const ClusterState& cluster, const std::string& node);
 
 }  // namespace hansa::managed_etcd

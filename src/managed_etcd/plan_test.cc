@@ -435,6 +435,27 @@ TEST_F(VoterStepTest, DefragmentsFileThatBlocksPushesIfThatUnblocksThem) {
   EXPECT_EQ(step().kind, Kind::none);
 }
 
+TEST(VoterPlan, NodeThatShouldVoteWaitsUntilItDoes) {
+  ClusterState cluster;
+  for (const std::string id : {"a", "b", "c", "spare"}) {
+    cluster.nodes.push_back({.id = id, .active = true, .alive = true, .address = id + ":1"});
+    if (id == "spare") continue;
+    cluster.voters.push_back({.id = cluster.voters.size() + 1, .name = id, .responding = true, .has_leader = true});
+  }
+  EXPECT_EQ(duty_of(cluster, "c").wait + duty_of(cluster, "spare").wait, "");
+  cluster.nodes.back().address = "c:1";
+  EXPECT_NE(duty_of(cluster, "spare").wait, "") << "it replaces a voter";
+  cluster.leader_applied = promote_lag + 1;
+  EXPECT_NE(duty_of(cluster, "c").wait, "");
+  cluster.leader_applied = 0;
+  cluster.voters[2].learner = true;
+  EXPECT_NE(duty_of(cluster, "c").wait, "");
+  cluster.voters[2].learner = cluster.voters[2].responding = false;
+  EXPECT_NE(duty_of(cluster, "c").error, "");
+  cluster.voters[1].responding = false;
+  EXPECT_EQ(duty_of(cluster, "c").error, "") << "the lack of a quorum is no fault of one node";
+}
+
 TEST(VoterPlan, TwoNodesStayAtTwoVotersAndAreReportedDegraded) {
   World world(1, 2, 3);
   world.settle();

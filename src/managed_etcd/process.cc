@@ -124,6 +124,12 @@ void sleep_briefly() {
   ::poll(nullptr, 0, process_poll_ms);
 }
 
+std::string exit_text(int status) {
+  if (!WIFSIGNALED(status)) return "etcd exited with status " + std::to_string(WEXITSTATUS(status));
+  return "etcd was ended by signal " + std::to_string(WTERMSIG(status)) +
+         (WTERMSIG(status) == SIGKILL ? " (SIGKILL), which usually means that it ran out of memory" : "");
+}
+
 }  // namespace
 
 std::string client_url(const EtcdSettings& settings) {
@@ -250,9 +256,13 @@ std::optional<int> EtcdProcess::running() {
   int pid = 0;
   const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), pid);
   if (error != std::errc{} || pid <= 1 || end == text->data() + text->size()) return std::nullopt;
-  static_cast<void>(::waitpid(pid, nullptr, WNOHANG));  // Reap the process if it is an exited child of ours.
+  // Reap the process if it is an exited child of ours.
+  if (int status = 0; ::waitpid(pid, &status, WNOHANG) == pid) last_exit_ = exit_text(status);
   const std::string started(end + 1, text->data() + text->size());
   const auto stat = stat_of(pid);
+  // It has ended since the call above.
+  if (int status = 0; stat && stat->state == 'Z' && ::waitpid(pid, &status, WNOHANG) == pid)
+    last_exit_ = exit_text(status);
   if (!stat || stat->state == 'Z' || !started.starts_with(stat->started + "\n")) return std::nullopt;
   // The pid file in a copied directory refers to the etcd of the original, so check the data directory. A process that
   // has just been started may have no command line yet, because exec is still in progress.
@@ -329,8 +339,8 @@ Result<void> EtcdProcess::start(EtcdStart start, const std::string& members) {
   const io::MonotonicTime began = clock_.monotonic();
   while (clock_.monotonic() - began < startup_watch_time) {
     if (!running()) {
-      return make_error(ErrorCode::unavailable, "etcd exited immediately after starting; its log (" + path("etcd.log") +
-                                                    ") ends with:\n" + log_tail());
+      return make_error(ErrorCode::unavailable, "etcd exited immediately after starting (" + last_exit_ +
+                                                    "); its log (" + path("etcd.log") + ") ends with:\n" + log_tail());
     }
     sleep_briefly();
   }

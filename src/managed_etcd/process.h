@@ -81,6 +81,8 @@ class EtcdProcess {
   Result<std::string> version();
   // Returns the process id of this directory's etcd if it is running. A reused process id is not mistaken for it.
   std::optional<int> running();
+  // Returns how the last etcd that this object saw end did so, such as "etcd exited with status 1".
+  const std::string& last_exit() const { return last_exit_; }
   // Returns true if the running etcd has the configured addresses and quota. It may predate a configuration change.
   bool matches_settings();
   // Returns true if etcd has a write-ahead log. Files that etcd creates before it has contacted its cluster do not
@@ -116,6 +118,7 @@ class EtcdProcess {
   io::Disk& disk_;
   io::Clock& clock_;
   EtcdSettings settings_;
+  std::string last_exit_ = "etcd was not started by this process, so its exit status is unknown";
 };
 
 }  // namespace hansa::managed_etcd

@@ -256,8 +256,11 @@ io::Task<Result<void>> ManagedEtcd::restart_or_archive(EtcdMarker marker) {
     auto archive = [this] { return process_.archive_data(); };
     co_return co_await io::blocking(io::Pool::programs, std::move(archive));
   }
-  ports_.log.warn("the local etcd is not running; restarting it");
-  auto start = [this] { return restart_etcd(); };
+  auto start = [this] {
+    ports_.log.warn("the local etcd is not running; restarting it",
+                    {{"error", process_.last_exit()}, {"path", options_.etcd.data_dir + "/etcd.log"}});
+    return restart_etcd();
+  };
   co_return co_await io::blocking(io::Pool::programs, std::move(start));
 }
 

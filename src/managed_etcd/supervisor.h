@@ -118,6 +118,8 @@ class ManagedEtcd {
   std::vector<std::string> degraded() const;
   // Returns the nodes whose voters are needed for a quorum.
   std::set<std::string> needed() const;
+  // Returns whether this node does its part in etcd, as of the latest poll.
+  VoterDuty duty() const;
 
  private:
   struct LocalVoter {  // The state of the local etcd process and its files.
@@ -155,7 +157,6 @@ class ManagedEtcd {
   io::Task<Result<void>> disarm(meta::etcd::MaintenanceChannel& channel);
   io::Task<Result<meta::etcd::MembersReply>> members();
   Result<std::shared_ptr<meta::etcd::MaintenanceChannel>> maintenance(const meta::etcd::ChannelSettings& settings);
-  std::uint64_t database_size() const;  // Returns the largest database size of the latest poll, in bytes.
   io::Task<void> snapshot_loop();
   io::Task<Result<void>> snapshot_once();
 

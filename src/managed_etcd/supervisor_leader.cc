@@ -170,6 +170,7 @@ io::Task<Result<void>> ManagedEtcd::poll_voters() {
         voter.responding = true;
         voter.applied = status->raft_applied;
         voter.leader = status->leader == member.id;
+        voter.has_leader = status->leader != 0;
         voter.db_size = status->db_size;
         voter.db_in_use = status->db_in_use;
         cluster.no_space = cluster.no_space || reports_no_space(*status);
@@ -310,27 +311,25 @@ io::Task<void> ManagedEtcd::snapshot_loop() {
   }
 }
 
-std::uint64_t ManagedEtcd::database_size() const {
-  const MutexLock guard(mutex_);
-  std::uint64_t largest = 0;
-  for (const auto& voter : cluster_.voters) largest = std::max(largest, voter.db_size);
-  return largest;
-}
-
 // Takes a snapshot in the format of a manual backup, so that `hansa restore` accepts it, and deletes the oldest
 // ones.
 io::Task<Result<void>> ManagedEtcd::snapshot_once() {
   const std::string& directory = options_.snapshot_directory;
   const auto stamp = std::chrono::duration_cast<std::chrono::seconds>(ports_.clock.wall().time_since_epoch()).count();
+  std::uint64_t largest = 0;
+  {
+    const MutexLock guard(mutex_);
+    for (const auto& voter : cluster_.voters) largest = std::max(largest, voter.db_size);
+  }
   // Remove the unfinished snapshots of earlier processes, which would otherwise stay forever.
-  auto prepare = [this, &directory]() -> Result<void> {
+  auto prepare = [this, &directory, largest]() -> Result<void> {
     HANSA_CHECK(ports_.disk.make_directories(directory));
     HANSA_TRY(const auto entries, ports_.disk.list(directory));
     for (const auto& entry : entries) {
       if (entry.name.ends_with(unfinished_suffix)) HANSA_CHECK(ports_.disk.remove(directory + "/" + entry.name));
     }
     // A snapshot that fills the disk would crash the local etcd.
-    return options_.check_space ? options_.check_space(database_size()) : Result<void>{};
+    return options_.check_space ? options_.check_space(largest) : Result<void>{};
   };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::maintenance, std::move(prepare)));
   const std::string file =
@@ -395,6 +394,12 @@ std::optional<VoterCount> ManagedEtcd::voter_count() const {
 std::vector<std::string> ManagedEtcd::degraded() const {
   const MutexLock guard(mutex_);
   return managed_etcd::degraded(cluster_);
+}
+
+VoterDuty ManagedEtcd::duty() const {
+  const MutexLock guard(mutex_);
+  if (!polled_) return {.wait = "is waiting for the list of etcd's voters", .down = true};
+  return duty_of(cluster_, options_.node);
 }
 
 std::set<std::string> ManagedEtcd::needed() const {

@@ -91,6 +91,11 @@ void ServerMetrics::export_node(const NodeNumbers& now) {
             "1 if the cluster status on this node is degraded or down, otherwise 0");
   set_gauge("hansa_down", now.down ? 1 : 0,
             "1 if the cluster status on this node is down, so that pushes fail, otherwise 0");
+  for (const auto& [check, failing] : now.faults) {
+    registry_
+        .gauge("hansa_health_check_failing", "1 if this node fails the health check, otherwise 0", {{"check", check}})
+        .set(failing ? 1 : 0);
+  }
   for (const auto& [use, expiry] : now.certificate_expiries) {
     registry_
         .gauge("hansa_certificate_expiry_timestamp_seconds",

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "catalog/internal_repository.h"
+#include "cluster/membership/alive_hints.h"
 #include "cluster/placement/free_space.h"
 #include "cluster/placement/replicas_text.h"
 #include "io/wait.h"
@@ -197,6 +198,17 @@ void ClusterRuntime::run(io::TaskScope& scope) {
   scope.spawn("compare views", exchange_->compare_loop());
 }
 
+MemberHealth& ClusterRuntime::open_health(std::function<void()> on_filled) {
+  health_ = std::make_unique<MemberHealth>(MemberHealth::Ports{.catalog = parts_.catalog,
+                                                               .members = *members_,
+                                                               .heartbeats = *heartbeats_,
+                                                               .watch = *watch_,
+                                                               .replicator = *replicator_,
+                                                               .voter = parts_.options.cluster->own_voter,
+                                                               .on_filled = std::move(on_filled)});
+  return *health_;
+}
+
 void ClusterRuntime::end() {
   if (registry_ != nullptr) {
     parts_.ports.peers->serve([](io::NodeId, io::PeerRequest) -> io::Task<Result<io::PeerResponse>> {
@@ -219,6 +231,8 @@ catalog::AliveRecord ClusterRuntime::load() {
   const auto repair = this->repair();
   record.missing = repair.pending + repair.exceptions;
   record.missing_bytes = repair.bytes;
+  cluster::set_hints(record, {.scanning = !repair.scanned && record.missing > 0,
+                              .reaches_peers = heartbeats_ && heartbeats_->reaches_any()});
   record.full = repair.full;
   record.surplus = repair.surplus;
   record.surplus_bytes = repair.surplus_bytes;
@@ -270,6 +284,7 @@ Result<cluster::StatusInput> ClusterRuntime::collect_status() {
   for (auto& member : input.members) {
     member.silent = !watch_->responds(member.state.id);
     member.state.alive = cluster::is_alive(member.state.alive, !member.silent, health.reachable);
+    if (!member.silent) member.condition = heartbeats_->condition_of(member.state.id);
   }
   input.metadata_writable = health.reachable && !health.out_of_space;
   input.blobs = blob_counter_->count();

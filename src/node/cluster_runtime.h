@@ -29,6 +29,7 @@
 #include "maintenance/maintenance.h"
 #include "node/drain_driver.h"
 #include "node/identity.h"
+#include "node/member_health.h"
 #include "node/node.h"
 #include "node/traffic_watch.h"
 #include "node/view_exchange.h"
@@ -74,6 +75,8 @@ class ClusterRuntime {
   // See Node::update_rules().
   void update_rules(const std::map<std::string, std::string>& changes);
   void run(io::TaskScope& scope);
+  // Returns this member's part of the health model. Call it once, after run(). See MemberHealth::Ports::on_filled.
+  MemberHealth& open_health(std::function<void()> on_filled);
   // See Node::begin_shutdown().
   void begin_shutdown() { heartbeats_->begin_shutdown(); }
   // Stops serving peers and releases the liveness lease.
@@ -135,6 +138,7 @@ class ClusterRuntime {
   std::unique_ptr<cluster::Replicator> replicator_;
   std::unique_ptr<ViewExchange> exchange_;
   std::unique_ptr<DrainDriver> drain_;
+  std::unique_ptr<MemberHealth> health_;
   std::unique_ptr<TrafficWatch> traffic_;  // Null without Ports::traffic.
   registry::RegistryService* registry_ = nullptr;
   io::TaskScope* scope_ = nullptr;  // Null until run().

@@ -5,6 +5,7 @@
 #include "catalog/plan/format_plan.h"
 #include "catalog/records/bucket_cluster_record.h"
 #include "io/wait.h"
+#include "node/health_checks.h"
 #include "node/view_exchange.h"
 #include "registry/plane/local_disk.h"
 
@@ -101,6 +102,9 @@ Result<void> DiskNode::check_identity() {
     identity_.unchecked = true;
   }
   check_files_ = identity_.unchecked;
+  const bool is_new =
+      !before || before->record.disk != identity_.disk || before->record.state == catalog::NodeState::gone;
+  identity_.filling = etcd_store_ && options_.check_health && (identity_.filling || is_new);
   if (before && before->record.disk == identity_.disk) identity_.boot = before->record.boot;
   identity_.next = ports_.random.hex(16);
   return {};
@@ -173,6 +177,10 @@ io::Task<Result<void>> DiskNode::submit_start() {
   co_return Result<void>{};
 }
 
+std::uint64_t DiskNode::headroom() const {
+  return cluster_ && options_.cluster->voters ? managed_etcd_headroom : blob::disk::DiskStoreOptions().headroom;
+}
+
 Result<void> DiskNode::open_blobs() {
   blob::disk::DiskStoreOptions options;
   options.root = options_.root;
@@ -183,7 +191,7 @@ Result<void> DiskNode::open_blobs() {
   options.unchecked = check_files_;
   options.current_tick = [catalog = catalog_.get()] { return catalog->newest_tick(); };
   if (cluster_) options.max_quarantined = max_quarantined_in_cluster;
-  if (cluster_ && options_.cluster->voters) options.headroom = managed_etcd_headroom;
+  options.headroom = headroom();
   options.on_corrupt = [this](const oci::Digest& digest) {
     ++corrupt_;
     if (cluster_) cluster_->note_lost(digest);
@@ -232,6 +240,22 @@ void DiskNode::start_maintenance() {
   traffic_->run(scope_);
 }
 
+void DiskNode::start_health_checks() {
+  std::vector<cluster::HealthCheck> checks{disk_blobs_check(ports_.disk, options_.root, headroom())};
+  if (!cluster_) return start_health(nullptr, {}, std::move(checks));
+  std::function<void()> on_filled;
+  if (identity_.filling) on_filled = [this] { scope_.spawn("note the filled disk", note_filled()); };
+  MemberHealth& member = cluster_->open_health(std::move(on_filled));
+  member.add_checks(checks);
+  start_health(etcd_store_.get(), member.peers(), std::move(checks));
+}
+
+io::Task<void> DiskNode::note_filled() {
+  identity_.filling = false;
+  const auto stored = co_await store_identity(0);
+  if (!stored) ports_.log.warn("failed to write disk.json", {{"error", stored.error().message}});
+}
+
 // Verifies all blobs of an unrecognized disk. Until this is done the node claims no replicas, and a restart starts
 // over.
 io::Task<void> DiskNode::check_files() {
@@ -278,6 +302,7 @@ io::Task<Result<void>> DiskNode::open() {
   start_maintenance();
   if (check_files_) scope_.spawn("check", check_files());
   if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());
+  start_health_checks();
   running_ = true;
   co_return Result<void>{};
 }

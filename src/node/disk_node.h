@@ -31,7 +31,6 @@ class DiskNode final : public NodeBase {
   }
   io::Task<void> stop() override;
   std::string secret() const override { return options_.cluster ? options_.cluster->secret : identity_.secret; }
-  bool ready() const override { return running_ && (!cluster_ || cluster_->wants_clients()); }
   meta::MetadataStore& metadata() override { return store(); }
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
     if (etcd_store_) etcd_store_->set_endpoints(std::move(endpoints));
@@ -43,6 +42,7 @@ class DiskNode final : public NodeBase {
 
  private:
   Result<cluster::StatusInput> collect_status() override;
+  bool wants_clients() const override { return !cluster_ || cluster_->wants_clients(); }
   void add_status(Status& status) override;
   Result<void> open_root();
   Result<void> open_metadata();
@@ -60,6 +60,9 @@ class DiskNode final : public NodeBase {
   Result<void> open_blobs();
   bool may_delete_blobs();  // Blocks for a system call.
   void start_maintenance();
+  void start_health_checks();
+  io::Task<void> note_filled();
+  std::uint64_t headroom() const;
   catalog::NodeRecord self() const;
 
   // Declared in order of construction, so that they are destroyed in reverse.

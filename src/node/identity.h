@@ -2,7 +2,7 @@
 // node detect that its disk was cloned or restored (H4).
 //
 //   {"format":1,"cluster":..,"node":..,"disk":..,"boot":..,"next":..,"at":..,"marks":..,"unchecked":..,"secret":..,
-//    "measured_ms":..}
+//    "measured_ms":..,"filling":..}
 //
 // All ids and nonces are random hexadecimal strings. The file contains a secret, and is readable at most by its owner's
 // group, as far as the directory allows.
@@ -31,6 +31,7 @@ struct Identity {
   // The sequence number of the newest watermark (holds/<id>) that this disk may have published.
   std::uint64_t marks = 0;
   bool unchecked = false;  // The catalog did not recognize this disk, and its blobs have not all been verified since.
+  bool filling = false;    // The disk is new in its cluster, and has not yet had its share of the blobs.
   // Signs the ids of upload sessions.
   std::string secret;
   // How much of the current GC tick had elapsed at the last clean shutdown.

@@ -29,6 +29,7 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/executor.h"
+#include "io/outcome_counter.h"
 #include "io/peer_network.h"
 #include "io/random.h"
 #include "io/task.h"
@@ -111,6 +112,13 @@ struct VoterSummary {
   std::vector<std::string> degraded;
 };
 
+// The state of this node's own voter in a managed etcd. See managed_etcd::VoterDuty.
+struct OwnVoter {
+  std::string wait;
+  std::string error;
+  bool down = false;
+};
+
 // The settings of a cluster member. Its metadata is in etcd, and its view is in <root>/view.db.
 struct ClusterOptions {
   std::vector<meta::etcd::ChannelSettings> endpoints;
@@ -129,6 +137,7 @@ struct ClusterOptions {
   std::size_t backfill_concurrency = cluster::default_backfill_concurrency;  // The number of concurrent backfills.
   std::map<std::string, std::string> rules;        // Hashes of the settings that must match on all members, by name.
   std::function<VoterSummary()> voters = nullptr;  // Null if etcd is managed externally.
+  std::function<OwnVoter()> own_voter = nullptr;   // Likewise.
   io::Duration stop_delay{};  // The least time for which a draining node stays a member while it reports not ready.
   // Optional. Runs once the metadata store responds and before the node writes to it. An error ends the start.
   std::function<io::Task<Result<void>>()> admit = nullptr;
@@ -155,6 +164,9 @@ struct BucketOptions {
     std::string zot_prefix = {};  // Where zot stored its repositories (object_store::Settings::zot_prefix()).
     // Optional. Returns the latest error while the requests to the store fail, and otherwise empty text.
     std::function<std::string()> outage = nullptr;
+    // Both optional. They return the outcomes of the requests that store blobs, and their error while they fail.
+    std::function<io::Outcomes()> uploads = nullptr;
+    std::function<std::string()> upload_error = nullptr;
   };
   std::map<std::string, Store> stores;  // "default", and one for each route of storage.subPaths.
   // See maintenance::Options.
@@ -219,6 +231,8 @@ struct Options {
   std::function<void()> displaced = nullptr;
   // The node serves `hansa restore`. It accepts the catalog of an unfinished restore and runs no background jobs.
   bool restoring = false;
+  // Runs the health checks of docs/design/health.md. Without them, a running member is ready unless it drains.
+  bool check_health = false;
   bool search = false;        // Keeps a search index in <root>/search.db.
   bool search_scans = false;  // Search also reports the results of vulnerability scans.
   std::optional<ClusterOptions> cluster;
@@ -228,7 +242,7 @@ struct Options {
 
 // A snapshot of the node's state for metrics. Counters are totals since the node started.
 struct Status {
-  bool ready = false;         // Also false for a member that is draining or has left but still serves requests.
+  bool ready = false;         // See Node::ready().
   std::uint64_t uploads = 0;  // Open upload sessions.
   registry::UploadRefusals refused_uploads;
   std::uint64_t repositories = 0;
@@ -264,7 +278,8 @@ struct HealthSummary {
   std::uint64_t under_replicated_blobs = 0;
   std::uint64_t replicas = 0;  // See catalog::ClusterLayout. The remaining fields need a number of replicas.
   std::uint64_t unavailable_blobs = 0;
-  std::uint64_t assigned_bytes = 0;  // Of this node.
+  std::uint64_t assigned_bytes = 0;         // Of this node.
+  std::map<std::string, bool> faults = {};  // Whether this node lacks each ability, by its name.
 };
 
 class Node {
@@ -296,7 +311,10 @@ class Node {
   // Returns a secret known only to this node, or to the members of its cluster. It survives restarts.
   virtual std::string secret() const = 0;
   virtual Status status() = 0;
-  virtual bool ready() const = 0;  // Returns Status::ready without any disk I/O.
+  // Returns true if clients should use this node. A node that is not ready still serves requests. Does no I/O.
+  bool ready() const { return unready_reason().empty(); }
+  // Returns why the node is not ready, as the end of a sentence that begins with "this node", or empty text.
+  virtual std::string unready_reason() const = 0;
   // Verifies the content of every blob, at no more than `rate` bytes per second (0 means no limit). Calls `progress`
   // after each blob. Fails with ErrorCode::conflict if a scrub is already running.
   virtual io::Task<Result<blob::ScrubReport>> scrub(std::function<void(const blob::ScrubReport&)> progress,

@@ -8,6 +8,7 @@
 #include "catalog/records/backup_records.h"
 #include "cluster/status/status.h"
 #include "io/wait.h"
+#include "node/health_checks.h"
 
 namespace hansa::node {
 namespace {
@@ -65,8 +66,9 @@ meta::etcd::StoreOptions NodeBase::etcd_options() const {
 io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
   HANSA_CO_CHECK(co_await store.ready());
   catalog::Catalog::Read read = [&store] { return store.read(); };
-  HANSA_CO_TRY(catalog_,
-               catalog::Catalog::open(store, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
+  observed_store_ = std::make_unique<ObservedStore>(store, ports_.clock);
+  HANSA_CO_TRY(catalog_, catalog::Catalog::open(*observed_store_, std::move(read), view_, ports_.clock, ports_.random,
+                                                ports_.log));
   co_return check_metadata_format();
 }
 
@@ -212,6 +214,25 @@ void NodeBase::start_search() {
   search_->start(search_scope_.emplace(ports_.executor));
 }
 
+void NodeBase::start_health(meta::ReplicatedStore* store, cluster::HealthMonitor::Peers peers,
+                            std::vector<cluster::HealthCheck> checks) {
+  if (!options_.check_health) return;
+  checks.push_back(view_check(ports_.disk, options_.root));
+  if (store != nullptr) {
+    checks.push_back(barrier_check(*store, *observed_store_));
+    checks.push_back(commit_check(*store, *observed_store_, ports_.random));
+  }
+  if (peers.members != nullptr) peers.wants_clients = [this] { return wants_clients(); };
+  health_ = std::make_unique<cluster::HealthMonitor>(ports_.clock, ports_.log, std::move(peers), std::move(checks));
+  health_->run(scope_);
+}
+
+std::string NodeBase::unready_reason() const {
+  if (!running_) return "is starting or stopping";
+  if (!wants_clients()) return std::string(cluster::not_serving);
+  return health_ ? health_->condition()->reason : std::string();
+}
+
 io::Task<void> NodeBase::end_work() {
   if (search_scope_) co_await search_scope_->close();
   if (periodic_scope_) co_await periodic_scope_->close();
@@ -252,14 +273,19 @@ io::Task<Result<std::string>> NodeBase::cluster_status() {
 }
 
 HealthSummary NodeBase::health() {
+  std::map<std::string, bool> faults;
+  if (const auto condition = health_ ? health_->condition() : nullptr) {
+    for (const auto& [ability, state] : condition->abilities) faults.emplace(to_string(ability), !state.error.empty());
+  }
   const auto input = collect_status();
-  if (!input) return {};
+  if (!input) return {.faults = std::move(faults)};
   const auto share = input->blobs.shares.find(input->self);
   return {.health = cluster::health_of(*input),
           .under_replicated_blobs = cluster::under_replicated_blobs(*input),
           .replicas = input->layout.replicas,
           .unavailable_blobs = cluster::unavailable_blobs(*input),
-          .assigned_bytes = share == input->blobs.shares.end() ? 0 : share->second.bytes};
+          .assigned_bytes = share == input->blobs.shares.end() ? 0 : share->second.bytes,
+          .faults = std::move(faults)};
 }
 
 Status NodeBase::status() {

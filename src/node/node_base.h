@@ -12,11 +12,13 @@
 
 #include "accounts/accounts.h"
 #include "catalog/catalog.h"
+#include "cluster/status/health_monitor.h"
 #include "io/scope.h"
 #include "maintenance/maintenance.h"
 #include "maintenance/stats/counters.h"
 #include "node/components.h"
 #include "node/node.h"
+#include "node/observed_store.h"
 #include "read_lease/service.h"
 #include "registry/service.h"
 #include "search/service.h"
@@ -54,6 +56,7 @@ class NodeBase : public Node {
   Status status() override;
   io::Task<Result<std::string>> cluster_status() override;
   HealthSummary health() override;
+  std::string unready_reason() const override;
 
  protected:
   NodeBase(Ports ports, Options options)
@@ -63,6 +66,7 @@ class NodeBase : public Node {
         mirror_scope_(ports_.executor) {}
 
   virtual Result<cluster::StatusInput> collect_status() = 0;
+  virtual bool wants_clients() const = 0;  // Returns false while the node drains or is not a member.
   // Adds the figures that depend on the deployment. Called only while the node is running.
   virtual void add_status(Status& status) = 0;
 
@@ -90,6 +94,10 @@ class NodeBase : public Node {
   cluster::PeerDispatch peer_verbs();
   // Lets the mirror, if there is one, accept requests. Call it on the executor.
   void start_mirror();
+  // Starts the health checks if the options ask for them. It adds those of the view and of `store`, which is null on
+  // a single node. Call it on the executor, as the last step of open().
+  void start_health(meta::ReplicatedStore* store, cluster::HealthMonitor::Peers peers,
+                    std::vector<cluster::HealthCheck> checks);
   // Ends the background tasks and saves what they leave. The stores must still be open.
   io::Task<void> end_work();
   // Destroys the registry and its jobs, which releases their leases. The stores must still be open.
@@ -101,6 +109,7 @@ class NodeBase : public Node {
   Options options_;
   catalog::View view_;
   // These depend on the subclass's stores, so its stop() must destroy them first.
+  std::unique_ptr<ObservedStore> observed_store_;  // Null on a single node.
   std::unique_ptr<catalog::Catalog> catalog_;
   std::unique_ptr<read_lease::Service> read_leases_;  // Null on a single node.
   std::unique_ptr<maintenance::Counters> counters_;
@@ -111,6 +120,7 @@ class NodeBase : public Node {
   std::unique_ptr<mirror::Mirror> mirror_;
   std::unique_ptr<mirror::periodic::Periodic> periodic_;
   std::unique_ptr<maintenance::Maintenance> maintenance_;
+  std::unique_ptr<cluster::HealthMonitor> health_;  // Null without Options::check_health. It lasts beyond stop().
   io::TaskScope scope_;
   std::atomic<bool> running_ = false;  // From the end of open() until stop().
 

@@ -16,17 +16,22 @@ std::string_view outcome_label(const Error* error) {
 
 }  // namespace
 
-void CountingStore::record(std::string_view operation, const Error* error) {
+void CountingStore::record(std::string_view operation, const Error* error, bool is_upload) {
   const std::string_view outcome = outcome_label(error);
   const MutexLock guard(mutex_);
   ++counts_[{operation, outcome}];
-  if (outcome == "error") {
-    ++failures_in_a_row_;
-    last_error_ = error->message;
-    last_failure_ = clock_.monotonic();
-  } else if (outcome != "cancelled") {
-    failures_in_a_row_ = 0;
-  }
+  const auto note = [&](Failures& failures) {
+    if (outcome == "error") {
+      failures = {.in_a_row = failures.in_a_row + 1, .error = error->message, .last = clock_.monotonic()};
+    } else if (outcome != "cancelled") {
+      failures.in_a_row = 0;
+    }
+  };
+  note(failures_);
+  if (!is_upload) return;
+  note(upload_failures_);
+  if (outcome == "ok") return uploads_.succeed();
+  outcome == "error" ? uploads_.fail() : uploads_.ignore();
 }
 
 CountingStore::Counts CountingStore::counts() const {
@@ -36,8 +41,12 @@ CountingStore::Counts CountingStore::counts() const {
 
 std::string CountingStore::outage() const {
   const MutexLock guard(mutex_);
-  const bool failing = failures_in_a_row_ >= failures_for_outage && clock_.monotonic() - last_failure_ < outage_memory;
-  return failing ? last_error_ : std::string();
+  return failures_.recent_error(clock_.monotonic(), outage_memory);
+}
+
+std::string CountingStore::upload_error() const {
+  const MutexLock guard(mutex_);
+  return upload_failures_.recent_error(clock_.monotonic(), upload_failure_memory);
 }
 
 }  // namespace hansa::object_store

@@ -15,6 +15,7 @@
 
 #include "base/mutex.h"
 #include "io/clock.h"
+#include "io/outcome_counter.h"
 #include "object_store/object_store.h"
 
 namespace hansa::object_store {
@@ -22,6 +23,8 @@ namespace hansa::object_store {
 // A store counts as failing after this many failed calls in a row, until a call succeeds or this time has passed.
 inline constexpr std::uint64_t failures_for_outage = 2;
 inline constexpr io::Duration outage_memory = std::chrono::minutes(1);
+// The same for the calls that store content, which alone end such a failure before this time.
+inline constexpr io::Duration upload_failure_memory = std::chrono::seconds(5);
 
 class CountingStore final : public ObjectStore {
  public:
@@ -34,10 +37,13 @@ class CountingStore final : public ObjectStore {
   Counts counts() const;
   // Returns the latest error while the store is failing, and otherwise empty text.
   std::string outage() const;
+  // These two consider only the calls that store content.
+  io::Outcomes uploads() const { return uploads_.totals(); }
+  std::string upload_error() const;
 
   std::string location(const std::string& key) const override { return inner_->location(key); }
   io::Task<Result<void>> put(std::string key, io::SharedBytes body, ObjectKind kind) override {
-    return counted("put", inner_->put(std::move(key), std::move(body), kind));
+    return counted("put", inner_->put(std::move(key), std::move(body), kind), kind);
   }
   io::Task<Result<void>> create(std::string key, io::SharedBytes body) override {
     return counted("create", inner_->create(std::move(key), std::move(body)));
@@ -51,13 +57,14 @@ class CountingStore final : public ObjectStore {
     return counted("list", inner_->list(std::move(prefix), std::move(token)));
   }
   io::Task<Result<MultipartUpload>> begin_upload(std::string key) override {
-    return counted("begin_upload", inner_->begin_upload(std::move(key)));
+    return counted("begin_upload", inner_->begin_upload(std::move(key)), ObjectKind::content);
   }
   io::Task<Result<UploadedPart>> put_part(MultipartUpload upload, std::uint32_t number, io::SharedBytes body) override {
-    return counted("put_part", inner_->put_part(std::move(upload), number, std::move(body)));
+    return counted("put_part", inner_->put_part(std::move(upload), number, std::move(body)), ObjectKind::content);
   }
   io::Task<Result<void>> complete_upload(MultipartUpload upload, std::vector<UploadedPart> parts) override {
-    return counted("complete_upload", inner_->complete_upload(std::move(upload), std::move(parts)));
+    return counted("complete_upload", inner_->complete_upload(std::move(upload), std::move(parts)),
+                   ObjectKind::content);
   }
   io::Task<Result<void>> abort_upload(MultipartUpload upload) override {
     return counted("abort_upload", inner_->abort_upload(std::move(upload)));
@@ -75,20 +82,31 @@ class CountingStore final : public ObjectStore {
 
  private:
   template <class T>
-  io::Task<Result<T>> counted(std::string_view operation, io::Task<Result<T>> call) {
+  io::Task<Result<T>> counted(std::string_view operation, io::Task<Result<T>> call,
+                              std::optional<ObjectKind> stores = {}) {
+    if (stores == ObjectKind::content) uploads_.begin();
     auto result = co_await std::move(call);
-    record(operation, result ? nullptr : &result.error());
+    record(operation, result ? nullptr : &result.error(), stores == ObjectKind::content);
     co_return result;
   }
-  void record(std::string_view operation, const Error* error);
+  struct Failures {
+    std::uint64_t in_a_row = 0;
+    std::string error;
+    io::MonotonicTime last;
+
+    std::string recent_error(io::MonotonicTime now, io::Duration memory) const {
+      return in_a_row >= failures_for_outage && now - last < memory ? error : std::string();
+    }
+  };
+  void record(std::string_view operation, const Error* error, bool is_upload);
 
   const std::unique_ptr<ObjectStore> inner_;
   io::Clock& clock_;
+  io::OutcomeCounter uploads_;
   mutable Mutex mutex_;
   Counts counts_ HANSA_GUARDED_BY(mutex_);
-  std::uint64_t failures_in_a_row_ HANSA_GUARDED_BY(mutex_) = 0;
-  std::string last_error_ HANSA_GUARDED_BY(mutex_);
-  io::MonotonicTime last_failure_ HANSA_GUARDED_BY(mutex_);
+  Failures failures_ HANSA_GUARDED_BY(mutex_);
+  Failures upload_failures_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::object_store

@@ -243,6 +243,7 @@ Result<void> Application::start_node() {
                     .traffic = &traffic_};
   node::Options options = node_options(config_);
   options.is_immutable = std::bind_front(&policy::CurrentSettings::is_immutable, &policies_);  // Follows reloads.
+  options.check_health = true;
   options.mirror = mirroring_->node_options();
   options.search = config_.extensions.search;
   options.search_scans = config_.extensions.scan.has_value();
@@ -310,7 +311,7 @@ void Application::serve_api() {
                          .log = log_,
                          .clock = clock_,
                          .live = {},
-                         .ready = [this] { return ready_ && node_->ready(); },
+                         .unready_reason = [this] { return ready_ ? node_->unready_reason() : "is stopping"; },
                          .started = [this] { return ready_.load(); },
                          .options = {.allow_origin = config_.http.allow_origin,
                                      .metrics_path = config_.metrics_path,

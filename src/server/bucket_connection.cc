@@ -191,9 +191,12 @@ void BucketConnection::configure(node::Ports& ports, node::Options& options) {
     upload.part_size = std::clamp(wanted, object_store::min_part_size, upload.memory / upload.parts_in_flight);
   }
   for (const auto& [name, store] : stores_of(config_)) {
+    const object_store::CountingStore* counted = stores_.at(name).get();
     bucket.stores[name] = {.redirect = store->redirect_blob_url,
                            .zot_prefix = store->bucket->zot_prefix(),
-                           .outage = [counted = stores_.at(name).get()] { return counted->outage(); }};
+                           .outage = [counted] { return counted->outage(); },
+                           .uploads = [counted] { return counted->uploads(); },
+                           .upload_error = [counted] { return counted->upload_error(); }};
   }
 }
 

@@ -43,6 +43,11 @@ node::VoterSummary voter_status_of(const managed_etcd::ManagedEtcd& supervisor) 
   return word;
 }
 
+node::OwnVoter own_voter_of(const managed_etcd::ManagedEtcd& supervisor) {
+  managed_etcd::VoterDuty duty = supervisor.duty();
+  return {.wait = std::move(duty.wait), .error = std::move(duty.error), .down = duty.down};
+}
+
 Error not_a_member(const std::string& root) {
   return make_error(ErrorCode::invalid, Subject::config,
                     "this machine is not in a cluster yet (" + root +
@@ -228,6 +233,7 @@ node::ClusterOptions ClusterBootstrap::options() const {
     out.quota = config_.cluster.managed.quota;
   }
   if (etcd_) out.voters = [supervisor = etcd_.get()] { return voter_status_of(*supervisor); };
+  if (etcd_) out.own_voter = [supervisor = etcd_.get()] { return own_voter_of(*supervisor); };
   out.url = config_.cluster.url;
   out.peer = config_.cluster.peer;
   if (directory_) out.cluster = directory_->cluster;

@@ -91,6 +91,7 @@ metrics::NodeNumbers node_numbers(node::Node& node) {
   using Health = decltype(summary.health);
   out.degraded = summary.health != Health::healthy;
   out.down = summary.health == Health::down;
+  out.faults = summary.faults;
   out.under_replicated_blobs = summary.under_replicated_blobs;
   out.placement = placement_numbers(status, summary);
   return out;

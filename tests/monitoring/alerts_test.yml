@@ -58,6 +58,24 @@ tests:
       - {series: 'hansa_ready{job="hansa",instance="a"}', values: 1+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaNodeNotReady}
+  - name: HansaHealthCheckFailing fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_health_check_failing{job="hansa",instance="a",check="commit"}', values: 1+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaHealthCheckFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a, check: commit}
+            exp_annotations:
+              summary: 'a fails the health check commit.'
+              runbook_url: docs/how-to/runbook.md#hansahealthcheckfailing
+  - name: HansaHealthCheckFailing is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_health_check_failing{job="hansa",instance="a",check="commit"}', values: 0+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaHealthCheckFailing}
   - name: HansaServerErrors fires
     interval: 1m
     input_series:

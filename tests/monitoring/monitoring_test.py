@@ -3,9 +3,6 @@ import contextlib
 import json
 import pathlib
 import re
-import shutil
-import subprocess
-import urllib.parse
 
 import pytest
 import yaml
@@ -15,29 +12,15 @@ import event_sinks
 import hansa_testing as ht
 import mirror_testing as mt
 import scan_testing
+from prometheus_testing import RULES, Prometheus, require_prometheus, with_variables
 
-ALERTS = ht.ROOT / 'deploy/monitoring/alerts.yml'
 CASES = pathlib.Path(__file__).with_name('alerts_test.yml')
-RULES = [rule for group in yaml.safe_load(ALERTS.read_text())['groups'] for rule in group['rules']]
 DASHBOARD = json.loads((ht.ROOT / 'deploy/monitoring/dashboard.json').read_text())
 # A collapsed row contains its panels.
 PANELS = {panel['title']: panel for top in DASHBOARD['panels'] for panel in (top, *top.get('panels', []))
           if panel['type'] != 'row'}
 QUERIES = [target['expr'] for panel in PANELS.values() for target in panel['targets']]
 METRIC = r'\b(?:hansa|zot|process)_\w+'
-# The values that Grafana would substitute.
-VARIABLES = {'$namespace': '.*', '$job': 'hansa', '$instance': '.*', '$__rate_interval': '5m'}
-
-
-def require_prometheus():
-    if not shutil.which('promtool'):
-        ht.missing_tool('prometheus is not installed')
-
-
-def with_variables(expression):
-    for name, value in VARIABLES.items():
-        expression = expression.replace(name, value)
-    return expression
 
 
 class Dashboard(ht.TestCase):
@@ -116,34 +99,6 @@ class Alerts(ht.TestCase):
         self.assertEqual(re.findall(r'^## (\w+)$', (ht.ROOT / page).read_text(), re.M), [rule['alert'] for rule in RULES])
         for rule in RULES:
             self.assertEqual(rule['annotations']['runbook_url'], f'{page}#{rule["alert"].lower()}')
-
-
-class Prometheus:
-    """A Prometheus server that scrapes `urls` and evaluates the alerts."""
-
-    def __init__(self, stack, directory, urls):
-        targets = [urllib.parse.urlsplit(url).netloc for url in urls]
-        (directory / 'prometheus.yml').write_text(json.dumps({
-            'global': {'scrape_interval': '1s', 'evaluation_interval': '2s'}, 'rule_files': [str(ALERTS)],
-            'scrape_configs': [{'job_name': 'hansa', 'static_configs': [{'targets': targets}]}]}))
-        address = f'127.0.0.1:{ht.free_port()}'
-        process = subprocess.Popen(['prometheus', '--config.file=prometheus.yml', '--storage.tsdb.path=prometheus',
-                                    f'--web.listen-address={address}', '--log.level=error'], cwd=directory)
-        stack.callback(process.wait)
-        stack.callback(process.kill)
-        self.url = f'http://{address}'
-
-    def query(self, expression):
-        """Returns the series of an instant query, or None while the server starts."""
-        expression = with_variables(expression)
-        try:
-            response = mt.get(self.url, '/api/v1/query?' + urllib.parse.urlencode({'query': expression}))
-        except ConnectionError:
-            return None
-        if response.status == 503:
-            return None
-        assert response.status == 200, f'{expression}: {response.body}'
-        return json.loads(response.body)['data']['result']
 
 
 @pytest.mark.slow

@@ -95,7 +95,7 @@ class Fixture {
             .log = log,
             .clock = clock,
             .live = {},
-            .ready = ready,
+            .unready_reason = [check = ready] { return std::string(!check || check() ? "" : "is starting"); },
             .started = {},
             .options = options,
             .cluster = {}};

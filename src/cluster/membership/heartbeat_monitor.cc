@@ -7,6 +7,7 @@
 
 #include "cluster/json_fields.h"
 #include "cluster/membership/scaling.h"
+#include "cluster/status/condition.h"
 #include "io/wait.h"
 
 namespace hansa::cluster {
@@ -47,15 +48,15 @@ MemberLoad load_in(const nlohmann::json& pong) {
 }  // namespace
 
 void HeartbeatMonitor::serve(PeerDispatch& dispatch, std::string boot) {
-  dispatch.on("ping",
-              [this, boot = std::move(boot)](io::NodeId from, io::PeerRequest) -> io::Task<Result<io::PeerResponse>> {
-                co_return io::PeerResponse{.result = encode_pong(from, boot), .body = nullptr};
-              });
+  boot_ = std::move(boot);
+  dispatch.on("ping", [this](io::NodeId from, io::PeerRequest) -> io::Task<Result<io::PeerResponse>> {
+    co_return io::PeerResponse{.result = encode_pong(from), .body = nullptr};
+  });
 }
 
-std::string HeartbeatMonitor::encode_pong(const io::NodeId& from, const std::string& boot) {
+std::string HeartbeatMonitor::encode_pong(const io::NodeId& from) {
   nlohmann::json out = {{"node", members_.self().value()},
-                        {"boot", boot},
+                        {"boot", boot_},
                         {"identifies", true},
                         {"sending", sending_->load(std::memory_order_relaxed)},
                         {"leaving", leaving_.load(std::memory_order_relaxed)}};
@@ -68,10 +69,37 @@ std::string HeartbeatMonitor::encode_pong(const io::NodeId& from, const std::str
   }
   if (sample_load_) {
     out["load"] = encode_load(report(members_.self()).load);
-    if (const Report caller = report(from); caller.failed_pings >= failed_pings_to_report) out["error"] = caller.error;
     if (members.find(from) == nullptr) unknown_caller_ = true;
   }
+  if (const Report caller = report(from); caller.failed_pings >= failed_pings_to_report) out["error"] = caller.error;
+  if (reaches_any(from)) out["reaches_others"] = true;
+  const bool reaches_caller = fresh(from).has_value();
+  std::shared_ptr<const Condition> condition;
+  {
+    const MutexLock guard(mutex_);
+    condition = condition_;
+    // The boot keeps a restarted caller from taking a ping of its previous run for one of its own.
+    if (const Heartbeat* last = last_heartbeat(from); last != nullptr && reaches_caller) out["reached"] = last->boot;
+  }
+  if (condition) out["condition"] = encode_condition(*condition);
   return out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+void HeartbeatMonitor::set_condition(std::shared_ptr<const Condition> condition) {
+  const MutexLock guard(mutex_);
+  condition_ = std::move(condition);
+}
+
+std::shared_ptr<const Condition> HeartbeatMonitor::condition_of(const io::NodeId& id) const {
+  if (id != members_.self()) return report(id).condition;
+  const MutexLock guard(mutex_);
+  return condition_;
+}
+
+bool HeartbeatMonitor::reaches_any(const io::NodeId& except) const {
+  return std::ranges::any_of(members_.members(), [&](const MemberState& member) {
+    return member.id != members_.self() && member.id != except && fresh(member.id).has_value();
+  });
 }
 
 void HeartbeatMonitor::run(io::TaskScope& scope) {
@@ -159,17 +187,29 @@ io::Task<void> HeartbeatMonitor::ping(io::NodeId id) {
   known_.at(id).in_flight = false;
 }
 
-// Older versions do not send the fields "sending", "leaving", "identifies" and "changes".
+// Older versions do not send the fields "sending", "leaving", "identifies" and "changes", or those of the
+// health model.
 void HeartbeatMonitor::receive_pong(const io::NodeId& id, const std::string& text) {
   const auto pong = nlohmann::json::parse(text, nullptr, false);
   if (!pong.is_object() || text_in(pong, "node") != id.value()) return;
+  Report report{.load = load_in(pong),
+                .failed_pings = 0,
+                .error = {},
+                .reverse_error = text_in(pong, "error").value_or(""),
+                .received = clock_.monotonic(),
+                .reaches_this_node = text_in(pong, "reached") == boot_,
+                .reaches_others = flag_in(pong, "reaches_others")};
+  if (const auto condition = pong.find("condition"); condition != pong.end() && condition->is_object()) {
+    report.condition = std::make_shared<const Condition>(decode_condition(*condition));
+  }
   record(id,
          {.at = clock_.monotonic(),
           .validity = heartbeat_validity(std::max<std::size_t>(members_.members().size(), 1) - 1),
           .sending = number_in(pong, "sending").value_or(0),
           .leaving = flag_in(pong, "leaving"),
-          .identifies = flag_in(pong, "identifies")},
-         {.load = load_in(pong), .failed_pings = 0, .error = {}, .reverse_error = text_in(pong, "error").value_or("")});
+          .identifies = flag_in(pong, "identifies"),
+          .boot = text_in(pong, "boot").value_or("")},
+         std::move(report));
   const auto changes = pong.find("changes");
   if (changes == pong.end() || !changes->is_object()) return;
   for (const auto& [member, state] : changes->items()) {

@@ -38,6 +38,8 @@ inline constexpr std::uint64_t failed_pings_to_report = 5;
 inline constexpr std::uint64_t max_pings_while_stopping = 15;
 inline constexpr io::Duration follow_duration = std::chrono::seconds(3);  // See HeartbeatMonitor::follow().
 
+struct Condition;  // See cluster/status/condition.h.
+
 class HeartbeatMonitor {
  public:
   // Returns the load figures of this node. Called once per interval.
@@ -71,8 +73,19 @@ class HeartbeatMonitor {
     std::uint64_t failed_pings = 0;  // Since its last response.
     std::string error;               // Why the last of those failed.
     std::string reverse_error;       // Why the member's own pings of this node keep failing, or empty.
+    // The remaining fields are as of its last response, which arrived at `received`.
+    io::MonotonicTime received = {};
+    std::shared_ptr<const Condition> condition = nullptr;  // Null if it sends none.
+    bool reaches_this_node = false;                        // Its pings reach this process.
+    bool reaches_others = false;                           // Its pings reach a member other than this node.
   };
   Report report(const io::NodeId& id) const;
+  // Sets the condition that this node's responses carry.
+  void set_condition(std::shared_ptr<const Condition> condition);
+  // Returns the condition that the member or this node last reported, or null.
+  std::shared_ptr<const Condition> condition_of(const io::NodeId& id) const;
+  // Returns true if a member other than this node and `except` is fresh().
+  bool reaches_any(const io::NodeId& except = {}) const;
   // Returns true if a node that is not among the members has pinged this one since the previous call.
   bool take_unknown_caller() { return unknown_caller_.exchange(false); }
 
@@ -86,6 +99,7 @@ class HeartbeatMonitor {
     std::uint64_t sending = 0;
     bool leaving = false;
     bool identifies = false;
+    std::string boot = {};
     bool unreachable = false;  // The last ping was refused or disconnected.
   };
   // The numbers are part of the peer protocol.
@@ -111,7 +125,7 @@ class HeartbeatMonitor {
   std::vector<io::NodeId> begin_round(const MemberList& members);
   static PingUrgency urgency_of(const Peer& peer, const MemberState& member, io::MonotonicTime now);
   io::Task<void> ping(io::NodeId id);
-  std::string encode_pong(const io::NodeId& from, const std::string& boot);
+  std::string encode_pong(const io::NodeId& from);
   void receive_pong(const io::NodeId& id, const std::string& text);
   void record(const io::NodeId& id, Heartbeat heartbeat, Report report);
   void record_failure(const io::NodeId& id, const Error& error);
@@ -125,6 +139,7 @@ class HeartbeatMonitor {
   const Membership& members_;
   io::Clock& clock_;
   const SampleLoad sample_load_;
+  std::string boot_;  // Set by serve(), before any ping is sent or received.
   std::atomic<bool> unknown_caller_ = false;
   const std::shared_ptr<std::atomic<std::uint64_t>> sending_ = std::make_shared<std::atomic<std::uint64_t>>(0);
   std::atomic<bool> leaving_ = false;
@@ -132,6 +147,7 @@ class HeartbeatMonitor {
   mutable std::map<io::NodeId, Peer> known_ HANSA_GUARDED_BY(mutex_);  // The members, including this node.
   std::deque<StateChange> changes_ HANSA_GUARDED_BY(mutex_);           // The latest last.
   std::uint64_t round_ HANSA_GUARDED_BY(mutex_) = 0;
+  std::shared_ptr<const Condition> condition_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::cluster

@@ -1,5 +1,6 @@
 #include "cluster/membership/member_driver.h"
 
+#include "catalog/plan/addresses.h"
 #include "cluster/membership/scaling.h"
 #include "io/wait.h"
 
@@ -19,7 +20,7 @@ std::uint64_t absolute_difference(std::uint64_t a, std::uint64_t b) {
 bool is_significant_change(const catalog::AliveRecord& before, const catalog::AliveRecord& now) {
   return before.requests != now.requests || before.uploads != now.uploads || before.disk_total != now.disk_total ||
          before.missing != now.missing || before.surplus != now.surplus || before.full != now.full ||
-         before.may_leave_at != now.may_leave_at ||
+         before.may_leave_at != now.may_leave_at || before.extra != now.extra ||
          absolute_difference(before.disk_available, now.disk_available) >= significant_disk_change ||
          absolute_difference(before.sent, now.sent) + absolute_difference(before.received, now.received) >=
              significant_traffic;
@@ -27,7 +28,7 @@ bool is_significant_change(const catalog::AliveRecord& before, const catalog::Al
 
 // Returns true if other members act on the change, as opposed to showing it or using it as a hint.
 bool is_urgent_change(const catalog::AliveRecord& before, const catalog::AliveRecord& now) {
-  return before.may_leave_at != now.may_leave_at || before.full != now.full ||
+  return before.may_leave_at != now.may_leave_at || before.full != now.full || before.extra != now.extra ||
          absolute_difference(before.disk_available, now.disk_available) > before.disk_available / urgent_disk_fraction;
 }
 
@@ -41,6 +42,22 @@ Result<std::vector<std::string>> members_that_are_down(catalog::Snapshot& view) 
     if (alive == 0) down.push_back(id);
   }
   return down;
+}
+
+// Returns the members of `down` whose peer address a live member has taken. They cannot return.
+Result<std::set<std::string>> replaced_members(catalog::Snapshot& view, const std::vector<std::string>& down) {
+  std::set<std::string> replaced;
+  if (down.empty()) return replaced;
+  HANSA_TRY(const auto nodes, view.nodes());
+  for (const catalog::Member& dead : nodes) {
+    if (std::ranges::count(down, dead.id) == 0) continue;
+    for (const catalog::Member& node : nodes) {
+      if (!catalog::is_same_address(node.record.addresses.peer, dead.record.addresses.peer)) continue;
+      HANSA_TRY(const catalog::Revision alive, view.mod_of(catalog::keys::alive(node.id)));
+      if (alive != 0) replaced.insert(dead.id);
+    }
+  }
+  return replaced;
 }
 
 }  // namespace
@@ -199,7 +216,8 @@ std::set<std::string> MemberDriver::count_downtime() {
   std::set<std::string> lost;
   for (const std::string& id : layout_work_.down) {
     down_for[id] = down_for_[id] + layout_interval;
-    if (repair_delay_ > io::Duration::zero() && down_for[id] >= repair_delay_) lost.insert(id);
+    const bool due = down_for[id] >= repair_delay_ || layout_work_.replaced.contains(id);
+    if (repair_delay_ > io::Duration::zero() && due) lost.insert(id);
   }
   down_for_ = std::move(down_for);
   return lost;
@@ -223,6 +241,7 @@ Result<MemberDriver::LayoutWork> MemberDriver::find_layout_work() {
     if (!leave && leave.error().code != ErrorCode::conflict) return leave.error();
   }
   HANSA_TRY(work.down, members_that_are_down(view));
+  HANSA_TRY(work.replaced, replaced_members(view, work.down));
   layout_work_ = work;
   return work;
 }

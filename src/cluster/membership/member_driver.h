@@ -41,7 +41,7 @@ class MemberDriver {
   // Returns the current load figures of this node.
   using Load = std::function<catalog::AliveRecord()>;
   // Under a layout with a number of replicas, a member that has been down for `repair_delay` leaves the layout until it
-  // returns. 0 means that it stays.
+  // returns. It leaves at once if a live member has taken its address. 0 means that it stays in both cases.
   MemberDriver(meta::MetadataStore& store, catalog::Catalog& catalog, Logger& log, std::string id, Load load, Lead lead,
                io::Duration repair_delay = {});
 
@@ -71,6 +71,7 @@ class MemberDriver {
     bool layout = false;               // The layout must change.
     std::vector<std::string> leaving;  // Draining members that may now leave.
     std::vector<std::string> down;     // Members without a liveness lease, if the layout has a number of replicas.
+    std::set<std::string> replaced;    // Those of them whose address a live member has taken.
     std::set<std::string> lost;        // The members that were taken as lost for this computation.
   };
   std::set<std::string> count_downtime();

@@ -24,6 +24,10 @@ void PlacementService::attach(Replicator::Ports& replicator) {
   replicator.member_has = [this](std::string member, oci::Digest digest) {
     return member_has(std::move(member), std::move(digest));
   };
+  replicator.live_peers = [this] { return live_peers(); };
+  replicator.member_lacks = [this](std::string member, oci::Digest digest) {
+    return member_lacks(std::move(member), std::move(digest));
+  };
 }
 
 void PlacementService::add_progress(ReplicationProgress& progress) {
@@ -45,10 +49,27 @@ std::set<std::string> PlacementService::full_members() const {
   return full;
 }
 
+std::set<std::string> PlacementService::live_peers() const {
+  std::set<std::string> live;
+  for (const MemberState& member : ports_.members.members()) {
+    if (member.alive && member.id != ports_.members.self()) live.insert(member.id.value());
+  }
+  return live;
+}
+
+io::Task<Result<io::PeerResponse>> PlacementService::ask_for_receipt(std::string member, const oci::Digest& digest) {
+  return call_peer(ports_.peers, ReplicationOptions().request_timeout, io::NodeId(std::move(member)), "blob.receipt",
+                   wire::encode_receipt_arguments(digest));
+}
+
 io::Task<bool> PlacementService::member_has(std::string member, oci::Digest digest) {
-  const auto response = co_await call_peer(ports_.peers, ReplicationOptions().request_timeout, io::NodeId(member),
-                                           "blob.receipt", wire::encode_receipt_arguments(digest));
+  const auto response = co_await ask_for_receipt(std::move(member), digest);
   co_return response.has_value();
+}
+
+io::Task<bool> PlacementService::member_lacks(std::string member, oci::Digest digest) {
+  const auto response = co_await ask_for_receipt(std::move(member), digest);
+  co_return !response && response.error().code == ErrorCode::not_found;
 }
 
 }  // namespace hansa::cluster

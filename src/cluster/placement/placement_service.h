@@ -49,6 +49,9 @@ class PlacementService {
 
  private:
   std::set<std::string> full_members() const;
+  std::set<std::string> live_peers() const;
+  io::Task<Result<io::PeerResponse>> ask_for_receipt(std::string member, const oci::Digest& digest);
+  io::Task<bool> member_lacks(std::string member, oci::Digest digest);
   io::Task<bool> member_has(std::string member, oci::Digest digest);
 
   const ReplicationPorts ports_;

@@ -71,6 +71,7 @@ std::uint64_t MissingBlobs::remove(const oci::Digest& digest) {
   } else {
     since_.erase(since_.find(entry.since));
   }
+  unobtainable_.erase(digest);
   entries_.erase(at);
   return size;
 }
@@ -91,6 +92,16 @@ bool MissingBlobs::fail(const oci::Digest& digest, io::MonotonicTime now) {
   entry.due = now + (entry.is_exception ? exception_retry_delay : pending_retry_delay);
   queue_.insert(due_of(digest, entry));
   return !entry.is_exception;
+}
+
+void MissingBlobs::mark_unobtainable(const oci::Digest& digest) {
+  if (entries_.contains(digest)) unobtainable_.insert(digest);
+}
+
+bool MissingBlobs::lacks_obtainable(catalog::Revision revision) const {
+  if (unobtainable_.size() == entries_.size()) return false;
+  return std::ranges::any_of(
+      entries_, [&](const auto& entry) { return entry.second.since <= revision && !is_unobtainable(entry.first); });
 }
 
 bool MissingBlobs::has_due(io::MonotonicTime now) const {

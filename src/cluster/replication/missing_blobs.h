@@ -64,6 +64,14 @@ class MissingBlobs {
   // even if that blob has arrived since.
   catalog::ReplicationWatermark narrow(catalog::ReplicationWatermark watermark) const;
 
+  // Records that no live member has a missing blob. forget_unobtainable() withdraws all these records.
+  void mark_unobtainable(const oci::Digest& digest);
+  void forget_unobtainable() { unobtainable_.clear(); }
+  bool is_unobtainable(const oci::Digest& digest) const { return unobtainable_.contains(digest); }
+  std::uint64_t unobtainable_count() const { return unobtainable_.size(); }
+  // Returns true if a blob that was referenced at `revision` is missing although a live member may have it.
+  bool lacks_obtainable(catalog::Revision revision) const;
+
   std::uint64_t pending_count() const { return entries_.size() - exceptions_.size(); }
   std::uint64_t exception_count() const { return exceptions_.size(); }
   std::uint64_t bytes() const { return bytes_; }  // Returns the total size of pending blobs and exceptions.
@@ -88,6 +96,7 @@ class MissingBlobs {
   std::set<Due> queue_;                     // The entries that are not in flight.
   std::multiset<catalog::Revision> since_;  // The revisions of the pending entries.
   std::set<oci::Digest> exceptions_;        // Kept separately, because a new member has millions of entries.
+  std::set<oci::Digest> unobtainable_;
   std::uint64_t bytes_ = 0;
   std::uint64_t changes_ = 0;
 };

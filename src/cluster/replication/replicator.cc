@@ -66,6 +66,17 @@ Result<RecordReferences> references_of(std::string_view key, std::string_view va
   return references;
 }
 
+// A fetch also fails if a member that has the blob is busy or cannot be reached, so only a denial by each one counts.
+io::Task<bool> no_live_peer_has(const Replicator::Ports* ports, oci::Digest digest) {
+  if (!ports->live_peers) co_return false;
+  const std::set<std::string> asked = ports->live_peers();
+  for (const std::string& member : asked) {
+    const bool lacks = co_await ports->member_lacks(member, digest);
+    if (!lacks) co_return false;
+  }
+  co_return std::ranges::includes(asked, ports->live_peers());
+}
+
 }  // namespace
 
 void Replicator::run(io::TaskScope& scope) {
@@ -92,7 +103,14 @@ ReplicationProgress Replicator::progress() const {
 
 void Replicator::update_progress() {
   throughput_.note(ports_.clock.monotonic(), backfilled_bytes_);
+  if (ports_.live_peers) {
+    const auto before = std::exchange(live_peers_, ports_.live_peers());
+    if (!std::ranges::includes(before, live_peers_)) missing_.forget_unobtainable();
+  }
+  const bool has_share = scanned_ && !missing_.lacks_obtainable(scanned_at_);
   const MutexLock lock(mutex_);
+  progress_.share_layout = has_share ? placement_->layout().number : 0;
+  progress_.unobtainable = missing_.unobtainable_count();
   progress_.scanned = scanned_;
   progress_.pending = missing_.pending_count();
   progress_.exceptions = missing_.exception_count();
@@ -293,6 +311,7 @@ io::Task<Result<void>> Replicator::scan() {
   if (!unloaded.empty()) co_return not_yet(std::move(unloaded));
   if (assignments != assignments_) co_return Result<void>{};  // The next round scans under the new placement.
   checked_revision_ = std::max(checked_revision_, began);
+  scanned_at_ = began;
   scanned_ = !scan_again_;
   co_return Result<void>{};
 }
@@ -432,6 +451,10 @@ io::Task<void> Replicator::backfill_loop() {
     if (done) {
       consecutive_failures_ = 0;
       continue;
+    }
+    if (done.error().code == ErrorCode::unavailable && !missing_.is_unobtainable(*digest)) {
+      const bool unobtainable = co_await no_live_peer_has(&ports_, *digest);
+      if (unobtainable) missing_.mark_unobtainable(*digest);
     }
     const bool pending = missing_.fail(*digest, ports_.clock.monotonic());
     if (done.error().code == ErrorCode::cancelled) break;

@@ -60,6 +60,9 @@ struct ReplicationProgress {
   std::uint64_t pending = 0;     // The number of missing blobs, not counting exceptions.
   std::uint64_t exceptions = 0;  // The number of exceptions of the watermark.
   std::uint64_t bytes = 0;       // The size of both groups, as far as the catalog knows it.
+  // See Condition in cluster/status/condition.h. Both need Ports::live_peers.
+  std::uint64_t share_layout = 0;
+  std::uint64_t unobtainable = 0;
   // Totals since the process started.
   std::uint64_t backfilled_blobs = 0;
   std::uint64_t backfilled_bytes = 0;
@@ -94,11 +97,14 @@ class Replicator {
     std::size_t backfill_concurrency = default_backfill_concurrency;
     // Returns true once the files that existed at startup are known to match their digests. Null means that they do.
     std::function<bool()> files_verified = nullptr;
-    // The remaining ports are used only under a layout with a number of replicas. Set all of them or none.
+    // The next three ports are used only under a layout with a number of replicas. Set all of them or none.
     std::function<bool()> is_full = nullptr;                        // Returns true if this disk takes no new replicas.
     std::function<std::set<std::string>()> full_members = nullptr;  // Returns the members that report the same.
     // Returns true if the member confirms that it has the blob.
     std::function<io::Task<bool>(std::string member, oci::Digest)> member_has = nullptr;
+    // These two are optional. They return the other members that are alive, and whether one denies having a blob.
+    std::function<std::set<std::string>()> live_peers = nullptr;
+    std::function<io::Task<bool>(std::string member, oci::Digest)> member_lacks = nullptr;
   };
   explicit Replicator(Ports ports) : ports_(std::move(ports)) {}
 
@@ -159,6 +165,7 @@ class Replicator {
 
   // The state of the scan and of the feed. This and all following fields are used only on the executor.
   bool scanned_ = false;
+  catalog::Revision scanned_at_ = 0;        // The revision at which the last complete scan began.
   bool scan_again_ = false;                 // Another scan must follow the one that is running.
   catalog::Revision checked_revision_ = 0;  // The blobs of all changes up to this revision have been checked.
   catalog::Revision content_revision_ = 0;  // The newest checked revision that changed the registry's content.
@@ -175,6 +182,7 @@ class Replicator {
 
   // The state of the backfill.
   MissingBlobs missing_;
+  std::set<std::string> live_peers_;
   ThroughputEstimator throughput_;
   std::uint64_t backfilled_blobs_ = 0;
   std::uint64_t backfilled_bytes_ = 0;

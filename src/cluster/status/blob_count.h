@@ -20,6 +20,7 @@ struct BlobCount {
   std::map<std::string, Share> shares = {};  // What the layout assigns to each member.
   std::uint64_t reduced = 0;                 // Blobs that are assigned to a member that is down.
   std::uint64_t unavailable = 0;             // Blobs that are assigned only to members that are down.
+  bool outdated = false;                     // The set of members that are down has changed since the count began.
 
   // Counts a blob of `size` bytes that is assigned to `members`.
   void assign(const std::vector<std::string>& members, std::uint64_t size, const std::set<std::string>& down) {

@@ -24,15 +24,22 @@ io::Task<void> BlobCounter::loop() {
     // Any other error means that the view is being reloaded, and the next round tries again.
     const auto counted = co_await recount();
     if (!counted && counted.error().code == ErrorCode::cancelled) co_return;
-    const io::Duration pause = (clock_.monotonic() - began) * count_pause_factor;
-    auto slept = co_await io::sleep_for(std::clamp(pause, min_count_pause, max_count_pause));
-    if (!slept) co_return;
+    const io::Duration took = clock_.monotonic() - began;
+    const io::Duration pause = std::clamp(took * count_pause_factor, min_count_pause, max_count_pause);
+    for (io::Duration waited{}; waited < pause; waited += min_count_pause) {
+      // The loss of a member may make blobs unavailable, which the operator must learn soon.
+      if (waited > took && down_() != counted_down_) break;
+      auto slept = co_await io::sleep_for(min_count_pause);
+      if (!slept) co_return;
+    }
   }
 }
 
 BlobCount BlobCounter::count() {
   requested_ = true;
+  const std::set<std::string> down = down_();
   const MutexLock guard(mutex_);
+  count_.outdated = down != down_of_count_;
   return count_;
 }
 
@@ -73,6 +80,7 @@ io::Task<Result<void>> BlobCounter::recount() {
   counted_down_ = down;
   const MutexLock guard(mutex_);
   count_ = std::move(count);
+  down_of_count_ = down;
   co_return Result<void>{};
 }
 

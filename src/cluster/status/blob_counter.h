@@ -45,6 +45,7 @@ class BlobCounter {
   std::atomic<bool> requested_ = false;
   Mutex mutex_;
   BlobCount count_ HANSA_GUARDED_BY(mutex_);
+  std::set<std::string> down_of_count_ HANSA_GUARDED_BY(mutex_);
 };
 
 }  // namespace hansa::cluster

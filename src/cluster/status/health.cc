@@ -4,6 +4,7 @@
 #include <map>
 
 #include "catalog/placement/placement.h"
+#include "catalog/plan/addresses.h"
 
 namespace hansa::cluster {
 namespace {
@@ -25,6 +26,32 @@ std::string counted(std::size_t have, std::uint64_t need) {
 
 const std::string& id_of(const MemberFigures& member) {
   return member.state.id.value();
+}
+
+// Returns true if the member is not ready and has a fault. A member that is only starting is judged by its replicas and
+// its voter instead.
+bool is_faulty(const MemberFigures& member) {
+  if (!member.condition || member.condition->ready) return false;
+  return std::ranges::any_of(member.condition->abilities, [](const auto& one) { return !one.second.error.empty(); });
+}
+
+// Adds a sentence for each fault. Members with the same fault share one, because a common cause affects them all.
+void add_faults(const StatusInput& input, std::vector<std::string>& out) {
+  std::map<Ability, Serving> lacking;
+  for (const MemberFigures& member : input.members) {
+    if (!member.condition) continue;
+    for (const auto& [ability, state] : member.condition->abilities) {
+      if (!state.error.empty()) lacking[ability].push_back(&member);
+    }
+  }
+  for (const auto& [ability, members] : lacking) {
+    std::string subject =
+        input.cluster.empty() && input.members.size() == 1 ? "this node" : "member " + id_of(*members[0]);
+    if (members.size() > 1) subject = "each of the members " + id_of(*members[0]);
+    for (std::size_t i = 1; i < members.size(); ++i) subject += ", " + id_of(*members[i]);
+    out.push_back(subject + " " + std::string(fault_text(ability)) + ": " +
+                  members[0]->condition->abilities.at(ability).error);
+  }
 }
 
 bool is_exception(const MemberFigures& member, const oci::Digest& digest) {
@@ -80,6 +107,12 @@ bool lacks_second_zone(const StatusInput& input, const Serving& members) {
 
 bool is_any_down(const StatusInput& input) {
   return std::ranges::any_of(input.members, [](const auto& one) { return one.state.in_layout && !one.state.alive; });
+}
+
+bool may_have_uncounted_losses(const StatusInput& input) {
+  const auto down =
+      std::ranges::count_if(input.members, [](const auto& one) { return one.state.in_layout && !one.state.alive; });
+  return is_partial(input) && input.blobs.outdated && static_cast<std::uint64_t>(down) >= input.layout.replicas;
 }
 
 // Returns a blob that `leaver` may have, and whose other live members all report that they lack it. A draining member
@@ -170,9 +203,11 @@ void add_stalled_repairs(const StatusInput& input, std::vector<std::string>& out
 
 // A stateless node stores nothing, so only the service matters.
 MayStop may_stop_stateless(const StatusInput& input, const MemberFigures& leaver) {
-  const auto remains = [&](const MemberFigures& other) { return &other != &leaver && other.state.alive; };
+  const auto remains = [&](const MemberFigures& other) {
+    return &other != &leaver && other.state.alive && (!other.condition || other.condition->ready);
+  };
   if (std::ranges::any_of(input.members, remains)) return {.may = true, .reason = {}};
-  return refuse("no other member is alive, so pulls and pushes would fail; no data would be lost");
+  return refuse("no other member is alive and ready, so pulls and pushes would fail; no data would be lost");
 }
 
 std::vector<std::string> degraded_stateless(const StatusInput& input) {
@@ -183,6 +218,7 @@ std::vector<std::string> degraded_stateless(const StatusInput& input) {
                   member.error + "); if it has stopped, it is forgotten automatically, and otherwise uploads that " +
                   "move between the two nodes fail until that address is reachable (cluster.node.peer)");
   }
+  add_faults(input, out);
   out.insert(out.end(), input.also_degraded.begin(), input.also_degraded.end());
   return out;
 }
@@ -199,6 +235,7 @@ std::vector<const MemberFigures*> serving(const StatusInput& input) {
   Serving out;
   for (const auto& member : input.members) {
     const auto& state = member.state;
+    if (member.condition && !member.condition->can_store()) continue;
     if (state.in_layout && state.alive && state.record.state == catalog::NodeState::active) out.push_back(&member);
   }
   return out;
@@ -215,7 +252,8 @@ MayStop may_stop(std::string_view id, const StatusInput& input) {
   std::erase(others, leaver);
   const bool leaving = leaver->state.record.state == catalog::NodeState::draining;
   if (!leaver->state.in_layout && !leaving) return {.may = true, .reason = {}};
-  if (others.empty()) return refuse("no other member is alive, so pulls and pushes would fail");
+  std::erase_if(others, [](const MemberFigures* other) { return is_faulty(*other); });
+  if (others.empty()) return refuse("no other member is alive and well, so pulls and pushes would fail");
   if (others.size() < input.layout.write_copies) {
     return refuse("pushes would fail: only " + counted(others.size(), input.layout.write_copies) +
                   " required members would be available to store replicas");
@@ -244,6 +282,33 @@ MayStop may_drain(std::string_view id, const StatusInput& input) {
                 down + " is down. Start it first, or run `hansa cluster forget` on it if it is permanently lost");
 }
 
+// With a number of replicas, the blobs of a lost disk are spread over all members, and not only over its successor.
+std::string awaited_replicas(const StatusInput& input) {
+  const MemberFigures* self = find(input, input.self);
+  if (self == nullptr || !self->condition || self->condition->share_layout == 0) return std::string(fetching_share);
+  if (!is_partial(input)) return {};
+  if (!self->state.in_layout || self->condition->share_layout != input.layout.number)
+    return std::string(fetching_share);
+  for (const MemberFigures& member : input.members) {
+    const MemberState& state = member.state;
+    if (&member == self || !state.in_layout) continue;
+    if (!state.alive && catalog::is_same_address(state.record.addresses.peer, self->state.record.addresses.peer)) {
+      return "is waiting until the member that it replaces has left the layout; `hansa cluster forget` removes it";
+    }
+    // An orchestrator already counts a member that is not ready as absent, and others take the share of a full one.
+    if (!state.alive || state.load.full || !member.condition || !member.condition->ready) continue;
+    if (member.condition->share_layout != input.layout.number)
+      return "is waiting until the other members have their shares";
+  }
+  return {};
+}
+
+bool is_layout_changing(const StatusInput& input) {
+  const auto is_settled = [&input](const MemberFigures& one) { return one.state.in_layout && is_full(input, one); };
+  return std::ranges::all_of(input.members, [](const MemberFigures& one) { return one.state.alive; }) &&
+         !std::ranges::all_of(input.members, is_settled);
+}
+
 std::vector<std::string> degraded(const StatusInput& input) {
   if (input.bucket) return degraded_stateless(input);
   std::vector<std::string> out;
@@ -254,8 +319,10 @@ std::vector<std::string> degraded(const StatusInput& input) {
                   (member.silent ? "it does not respond to heartbeats" : "its liveness lease has expired") +
                   (address.empty() ? "" : " (peer address " + address + ")"));
   }
+  add_faults(input, out);
+  const bool cluster = !input.cluster.empty() || input.members.size() > 1;
   const std::size_t alive = serving(input).size();
-  if (alive < input.layout.write_copies) {
+  if (cluster && alive < input.layout.write_copies) {
     out.push_back("pushes fail: only " + counted(alive, input.layout.write_copies) +
                   " required members are available to store replicas");
   }
@@ -266,9 +333,10 @@ std::vector<std::string> degraded(const StatusInput& input) {
   if (const std::uint64_t count = unavailable_blobs(input); count > 0) {
     out.push_back("pulls of " + std::to_string(count) + " blobs fail, because all members that store them are down; " +
                   "start one of these members, and do not forget them");
+  } else if (may_have_uncounted_losses(input)) {
+    out.emplace_back("pulls of some blobs may fail, because too many members are down; the blobs are being counted");
   }
   for (std::string& problem : catalog::placement_problems(input.layout)) out.push_back(std::move(problem));
-  const bool cluster = !input.cluster.empty() || input.members.size() > 1;
   if (cluster && alive < catalog::durable_copies) {
     out.emplace_back("no redundancy for new blobs: fewer than two members are available to store replicas");
   }
@@ -287,6 +355,8 @@ Health health_of(const StatusInput& input) {
   const bool has_quorum = members.size() >= input.layout.write_copies && !lacks_second_zone(input, members);
   const bool can_store = input.bucket ? input.bucket_writable : has_quorum;
   if (!input.metadata_writable || !can_store) return Health::down;
+  const MemberFigures* self = find(input, input.self);
+  if (self != nullptr && self->condition && !self->condition->can_push()) return Health::down;
   return degraded(input).empty() && drift(input).empty() ? Health::healthy : Health::degraded;
 }
 
@@ -306,7 +376,13 @@ std::uint64_t under_replicated_blobs(const StatusInput& input) {
 }
 
 std::uint64_t unavailable_blobs(const StatusInput& input) {
-  return is_any_down(input) ? input.blobs.unavailable : 0;  // The count may be older than the member's return.
+  if (std::ranges::all_of(input.members, [](const MemberFigures& one) { return one.state.alive; })) return 0;
+  // The count may be older than the member's return. It also omits what a live member has not fetched yet.
+  std::uint64_t most = is_any_down(input) ? input.blobs.unavailable : 0;
+  for (const MemberFigures& member : input.members) {
+    if (member.condition) most = std::max(most, member.condition->unobtainable_blobs);
+  }
+  return most;
 }
 
 std::vector<Drift> drift(const StatusInput& input) {

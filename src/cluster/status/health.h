@@ -2,6 +2,7 @@
 // for operators and scripts. Safety never depends on them (H1, H4).
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,6 +13,7 @@
 #include "cluster/membership/member_names.h"
 #include "cluster/membership/membership.h"
 #include "cluster/status/blob_count.h"
+#include "cluster/status/condition.h"
 #include "cluster/status/traffic_history.h"
 
 namespace hansa::cluster {
@@ -21,6 +23,8 @@ struct MemberFigures {
   std::optional<catalog::ReplicationWatermark> watermark;  // Empty if the member has not published one yet.
   bool silent = false;                                     // It does not respond to the reporting node's heartbeats.
   std::string error = {};                                  // Why it does not, if that is known.
+  bool scanning = false;                                   // See AliveHints.
+  std::shared_ptr<const Condition> condition = nullptr;    // Null if it does not respond or reports none.
 };
 
 struct StatusInput {
@@ -48,7 +52,7 @@ struct StatusInput {
 
 // Returns true if the member's watermark has reached the revision of the newest layout. It may still have exceptions.
 bool is_full(const StatusInput& input, const MemberFigures& member);
-// Returns the members of the layout that are active and alive. Only they can store replicas for a push.
+// Returns the members of the layout that are active and alive and can store the replicas of a push.
 std::vector<const MemberFigures*> serving(const StatusInput& input);
 
 struct MayStop {
@@ -56,21 +60,28 @@ struct MayStop {
   std::string reason;  // Explains a refusal. Empty if `may` is true.
 };
 // Checks whether the cluster keeps working without member `id`: pushes reach their write quorum, every blob of that
-// member is available from another one, and etcd keeps its quorum. Members that are down do not count, so the failure
-// of a member never turns a refusal into a permission.
+// member is available from another one, and etcd keeps its quorum. Members that are down, or not ready because of a
+// fault, do not count, so the failure of a member never turns a refusal into a permission.
 MayStop may_stop(std::string_view id, const StatusInput& input);
 
 // Checks whether pushes can continue while member `id` drains, during which its replicas do not count. It does not
 // repeat the checks of plan_drain() in catalog/plan/member_plan.h.
 MayStop may_drain(std::string_view id, const StatusInput& input);
 
+inline constexpr std::string_view fetching_share = "is fetching its share of the blobs";
+// Returns what the reporting node, whose disk is new, must wait for until every blob has its replicas again, as the end
+// of a sentence that begins with "this node". Returns empty text if another member may stop as far as blobs go.
+std::string awaited_replicas(const StatusInput& input);
+// Returns true if all members are alive, and one is not yet in the layout or has not yet confirmed the newest one.
+bool is_layout_changing(const StatusInput& input);
+
 // Returns one sentence for each problem of the cluster, or none if it is healthy. Like the reasons above, the sentences
 // contain node ids, which MemberNames::in_text() turns into names.
 std::vector<std::string> degraded(const StatusInput& input);
 
 enum class Health : std::uint8_t {
-  healthy,
-  degraded,  // There is a problem or drift, but pushes and pulls work.
+  healthy,   // A push and a pull succeed through every member, and nothing needs attention.
+  degraded,  // There is a problem or drift, but pushes through the reporting node work.
   down,      // Pushes through the reporting node fail. Pulls may still work.
 };
 Health health_of(const StatusInput& input);
@@ -80,7 +91,7 @@ std::string_view to_string(Health health);
 // that is all that are assigned to it. Otherwise it is the most that one member lacks, which is a lower bound.
 std::uint64_t under_replicated_blobs(const StatusInput& input);
 
-// Returns how many referenced blobs are assigned only to members that are down.
+// Returns how many referenced blobs only members that are down can have. It may be a lower bound.
 std::uint64_t unavailable_blobs(const StatusInput& input);
 
 // Returns true if a member counts as alive. Leases do not expire or renew while the metadata store is unreachable, so

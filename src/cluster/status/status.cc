@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "catalog/plan/format_plan.h"
+#include "cluster/membership/alive_hints.h"
 #include "cluster/membership/members.h"
 
 namespace hansa::cluster {
@@ -35,8 +36,10 @@ Json watermark_of(const StatusInput& input, const MemberFigures& member) {
   return json;
 }
 
-Json repair_of(const MemberLoad& load) {
+Json repair_of(const MemberFigures& member) {
+  const MemberLoad load = member.state.alive ? member.state.load : MemberLoad();
   return {{"pending", load.missing},
+          {"scanning", member.state.alive && member.scanning},
           {"pending_bytes", load.missing_bytes},
           {"fetched_bytes", load.backfilled_bytes},
           {"surplus", load.surplus},
@@ -51,6 +54,15 @@ Json share_of(const StatusInput& input, const std::string& id) {
   return {{"blobs", share.blobs}, {"bytes", share.bytes}};
 }
 
+Json faults_of(const MemberFigures& member) {
+  Json out = Json::object();
+  if (!member.condition) return out;
+  for (const auto& [ability, state] : member.condition->abilities) {
+    if (!state.error.empty()) out[std::string(to_string(ability))] = state.error;
+  }
+  return out;
+}
+
 Json member_of(const StatusInput& input, const MemberFigures& member) {
   const MemberState& state = member.state;
   const MayStop stop = may_stop(state.id.value(), input);
@@ -61,6 +73,11 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
           {"role", state.record.role_name()},
           {"state", state.record.state_name()},
           {"alive", state.alive},
+          {"ready", member.condition ? Json(member.condition->ready)
+                    : state.alive    ? Json(nullptr)
+                                     : Json(false)},
+          {"unready_reason", member.condition ? member.condition->reason : std::string()},
+          {"faults", faults_of(member)},
           {"in_layout", state.in_layout},
           {"zone", state.record.attributes.zone},
           {"weight", state.record.attributes.weight},
@@ -77,7 +94,7 @@ Json member_of(const StatusInput& input, const MemberFigures& member) {
           {"applied", state.load.applied},
           {"lag", input.newest - std::min(input.newest, state.load.applied)},
           {"watermark", watermark_of(input, member)},
-          {"repair", repair_of(state.alive ? state.load : MemberLoad())},
+          {"repair", repair_of(member)},
           {"may_stop", stop.may},
           {"may_stop_reason", input.names.in_text(stop.reason)}};
 }
@@ -133,6 +150,8 @@ Result<MemberFigures> figures_of(catalog::Snapshot& view, catalog::Member entry,
   MemberFigures figures;
   HANSA_TRY(figures.state, member_state(view, std::move(entry), layout));
   if (figures.state.watermark) figures.watermark = *figures.state.watermark;
+  HANSA_TRY(const AliveHints hints, read_hints(view, figures.state.id.value()));
+  figures.scanning = hints.scanning;
   return figures;
 }
 

@@ -10,6 +10,8 @@
 //   unavailable_blobs            see unavailable_blobs()
 //   members[]
 //     id, name, url, peer, version, alive, in_layout
+//     ready, unready_reason      what its /readyz says; null if a live member does not report it
+//     faults                     {ability: error} for what it cannot do; see Ability in condition.h
 //     role, state                "store"; "active" or "draining"
 //     zone, weight               as configured; the zone may be empty
 //     share                      {blobs, bytes} that are assigned to it; null with `replicas: all` or until counted
@@ -25,6 +27,7 @@
 //       exception_digests        the first shown_digests of those blobs
 //     repair                     the progress of the backfill, as last published by the member
 //       pending, pending_bytes   the blobs that it still has to fetch
+//       scanning                 whether it is still looking for more, so that these are lower bounds
 //       fetched_bytes            bytes backfilled since the member started
 //       surplus, surplus_bytes   the replicas that it still has to hand over or drop
 //       seconds_left             an estimate from the recent throughput; null if there is none

@@ -55,6 +55,34 @@ TEST(ClusterHealth, AnyOfThreeHealthyMembersMayStop) {
   EXPECT_TRUE(degraded(input).empty());
 }
 
+TEST(ClusterHealth, MemberWithAFaultDegradesTheClusterAndDoesNotCount) {
+  StatusInput input = healthy_cluster(3);
+  input.members[2].condition =
+      std::make_shared<const Condition>(Condition{.abilities = {{Ability::write_view, {.error = "full"}}}});
+  EXPECT_EQ(degraded(input), std::vector<std::string>{"member n3 cannot write the metadata on its disk: full"});
+  EXPECT_EQ(health_of(input), Health::degraded);
+  EXPECT_FALSE(may_stop("n1", input).may);
+  EXPECT_TRUE(may_stop("n3", input).may);
+  input.self = "n3";
+  EXPECT_EQ(health_of(input), Health::down);
+}
+
+TEST(ClusterHealth, UnavailableBlobsAreNamedBeforeTheyAreCounted) {
+  StatusInput input = healthy_cluster(5);
+  input.layout.replicas = 2;
+  input.members[3].state.alive = input.members[4].state.alive = false;
+  input.blobs.outdated = true;
+  EXPECT_TRUE(contains(status_json(input), "pulls of some blobs may fail"));
+  input.members[0].condition = std::make_shared<const Condition>(Condition{.ready = true, .unobtainable_blobs = 7});
+  EXPECT_EQ(unavailable_blobs(input), 7U);
+}
+
+TEST(ClusterHealth, MissingBlobsAreALowerBoundDuringAScan) {
+  StatusInput input = healthy_cluster(3);
+  input.members[2].scanning = true;
+  EXPECT_EQ(Json::parse(status_json(input))["members"][2]["repair"]["scanning"], true);
+}
+
 TEST(ClusterHealth, TheLastLiveMemberMayNotStop) {
   StatusInput input = healthy_cluster(3);
   input.members[1].state.alive = input.members[2].state.alive = false;

@@ -7,6 +7,7 @@
 #include "io/wait.h"
 #include "node/bucket/cluster_record.h"
 #include "node/bucket/descriptor.h"
+#include "node/health_checks.h"
 #include "registry/plane/shared_bucket.h"
 
 namespace hansa::node {
@@ -142,6 +143,7 @@ io::Task<Result<void>> BucketNode::open() {
   if (group_) {
     maintenance_->run(scope_);
     counters_->run(scope_);
+    start_health(store_.get(), group_->health_ports(), bucket_checks(ports_, bucket_options()));
   }
   running_ = true;
   co_return Result<void>{};

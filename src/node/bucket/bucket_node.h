@@ -27,8 +27,6 @@ class BucketNode final : public NodeBase {
   }
   io::Task<void> stop() override;
   std::string secret() const override { return secret_; }
-  // An outage of the bucket does not end readiness. It affects all nodes alike, and they still serve cached pulls.
-  bool ready() const override { return running_ && (!group_ || group_->wants_clients()); }
   meta::MetadataStore& metadata() override { return *store_; }
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
     if (etcd_store_ != nullptr) etcd_store_->set_endpoints(std::move(endpoints));
@@ -50,6 +48,7 @@ class BucketNode final : public NodeBase {
 
   Result<cluster::StatusInput> collect_status() override;
   void add_status(Status& status) override;
+  bool wants_clients() const override { return !group_ || group_->wants_clients(); }
   void describe_metadata(cluster::StatusInput& input) const;
   void describe_stores(cluster::StatusInput& input) const;
   io::Task<Result<std::string>> member_operation(std::string verb, std::string member);

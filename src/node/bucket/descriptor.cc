@@ -150,6 +150,16 @@ io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random
   co_return co_await store.abort_upload(std::move(upload));
 }
 
+// The storage class of content may charge each object for a month, so the probe is stored as metadata.
+io::Task<Result<void>> probe_access(object_store::ObjectStore& store, std::string node) {
+  const std::string key = probe_key(node);
+  HANSA_CO_CHECK(co_await store.put(key, io::share_bytes("test\n"), object_store::ObjectKind::metadata));
+  const auto read = co_await object_store::read_object(store, key, max_descriptor_bytes);
+  (void)co_await store.remove(key);
+  if (!read) co_return read.error();
+  co_return Result<void>{};
+}
+
 io::Task<Result<std::optional<Descriptor>>> read_descriptor(object_store::ObjectStore& store,
                                                             MetadataLocation configured) {
   HANSA_CO_TRY(auto descriptor, co_await fetch_descriptor(store, configured));

@@ -44,6 +44,10 @@ std::string cluster_prefix(std::string_view cluster);
 // Checks that the credentials can write, read and delete content, and begin and abort multipart uploads.
 io::Task<Result<void>> check_access(object_store::ObjectStore& store, io::Random& random);
 
+// Writes, reads and deletes one small object, as the periodic health check of `node`. A failed delete is no error,
+// because pushes and pulls do not need one.
+io::Task<Result<void>> probe_access(object_store::ObjectStore& store, std::string node);
+
 // Returns the descriptor, or nullopt if the bucket has no cluster. Fails with ErrorCode::invalid if the cluster's
 // metadata is not at `configured`, and with corrupt if the descriptor is damaged or is missing beside a cluster's data.
 io::Task<Result<std::optional<Descriptor>>> read_descriptor(object_store::ObjectStore& store,

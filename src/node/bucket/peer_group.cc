@@ -198,6 +198,7 @@ void PeerGroup::add_status(cluster::StatusInput& input) const {
     member.silent = !member.state.alive;
     member.error = std::move(report.error);
     member.state.load = report.load;
+    if (member.state.alive) member.condition = heartbeats_.condition_of(id);
     if (id == members_->self()) {
       registered = true;
       member.state.load.applied = input.newest;

@@ -19,6 +19,7 @@
 #include "cluster/membership/stateless_member.h"
 #include "cluster/peer_dispatch.h"
 #include "cluster/status/health.h"
+#include "cluster/status/health_monitor.h"
 #include "node/node.h"
 #include "node/traffic_watch.h"
 #include "node/view_exchange.h"
@@ -54,6 +55,9 @@ class PeerGroup {
   io::Task<void> await_requests();
 
   bool wants_clients() const { return !member_.refused(); }
+  cluster::HealthMonitor::Peers health_ports() {
+    return {.members = members_.get(), .heartbeats = &heartbeats_, .watch = &watch_};
+  }
   void add_status(Status& status) const;
   // Adds what heartbeats have shown about the members.
   void add_status(cluster::StatusInput& input) const;

@@ -11,6 +11,9 @@ export interface Member {
   state: string;
   version?: string;
   alive: boolean;
+  ready?: boolean | null;
+  unready_reason?: string;
+  faults?: Record<string, string>;
   in_layout?: boolean;
   zone?: string;
   weight?: number;
@@ -26,6 +29,7 @@ export interface Member {
   watermark?: { full: boolean; exceptions?: number; exception_digests?: string[] } | null;
   repair?: {
     pending?: number;
+    scanning?: boolean;
     pending_bytes?: number;
     fetched_bytes?: number;
     surplus_bytes?: number;
@@ -78,6 +82,7 @@ export interface ClusterStatus {
   revision?: number;
   members: Member[];
   cache_nodes?: CacheNode[];
+  health?: 'healthy' | 'degraded' | 'down';
   degraded?: string[];
   drift?: { rule: string; groups: string[][] }[];
   layout?: { number?: number; members?: string[]; write_copies?: number; replicas?: number | 'all' };

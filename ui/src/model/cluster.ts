@@ -14,6 +14,11 @@ export const rateText = (rate: number | null) => (rate === null ? 'unknown' : `$
 export const isSingle = (status: ClusterStatus) =>
   status.members.length === 1 && Object.keys(status.metadata ?? {}).length === 0;
 
+export const hasFault = (member: Member) => Object.keys(member.faults ?? {}).length > 0;
+
+const missingText = ({ repair }: Member) =>
+  `${repair?.scanning ? 'at least ' : ''}${counted(repair?.pending ?? 0, 'blob')} missing`;
+
 export function aliveText(status: ClusterStatus): string {
   const alive = status.members.filter((member) => member.alive).length;
   return isSingle(status) ? 'single node' : `${alive} of ${status.members.length} alive`;
@@ -54,7 +59,7 @@ export function contentOf(status: ClusterStatus, member: Member): { tone: Tone; 
   if (isSingle(status)) return { tone: 'good', text: 'complete' };
   if (member.role === 'stateless') return { tone: 'quiet', text: 'cache only' };
   const pending = member.repair?.pending ?? 0;
-  const missing = pending > 0 ? `${counted(pending, 'blob')} missing` : '';
+  const missing = pending > 0 ? missingText(member) : '';
   if (!member.in_layout) return { tone: 'quiet', text: 'none', detail: 'stores no replicas' };
   if (!member.alive) return { tone: 'bad', text: 'unavailable', detail: 'the member is down' };
   if (!member.watermark) return { tone: 'warn', text: 'unknown', detail: 'no replication progress reported yet' };
@@ -71,7 +76,7 @@ export function repairText(status: ClusterStatus, member: Member): string {
   const { repair } = member;
   const content = contentOf(status, member);
   if (!member.alive || !repair?.pending) return [content.text, content.detail].filter(Boolean).join(': ');
-  let text = `${counted(repair.pending, 'blob')} missing`;
+  let text = missingText(member);
   if (repair.pending_bytes) text += ` (${sizeText(repair.pending_bytes)})`;
   if (repair.fetched_bytes) text += `, ${sizeText(repair.fetched_bytes)} fetched since startup`;
   const left = repair.seconds_left;

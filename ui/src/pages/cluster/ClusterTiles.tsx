@@ -6,6 +6,7 @@ import {
   contentOf,
   currentRate,
   engineOf,
+  hasFault,
   isSingle,
   known,
   rateText,
@@ -82,7 +83,7 @@ export function ClusterTiles({ status }: { status: ClusterStatus }) {
       <Tile
         id="tile-members"
         name="Members"
-        tone={status.members.every((member) => member.alive) ? 'good' : 'bad'}
+        tone={status.members.some((member) => !member.alive || hasFault(member)) ? 'bad' : 'good'}
         detail={draining > 0 && `${draining} draining`}
       >
         {aliveText(status)}

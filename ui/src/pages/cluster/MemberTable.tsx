@@ -3,7 +3,7 @@ import type { ClusterStatus, Member } from '../../api/operations';
 import { Bar, Card, Table } from '../../components/display';
 import { counted, sizeText } from '../../lib/format';
 import { webUrl } from '../../lib/paths';
-import { contentOf, currentRate, listedMembers, nameOf, rateText } from '../../model/cluster';
+import { contentOf, currentRate, hasFault, listedMembers, nameOf, rateText } from '../../model/cluster';
 
 const fullDisk = 0.9;
 const nearlyFullDisk = 0.8;
@@ -36,13 +36,15 @@ function Cell({
 function StateCell({ status, member }: MemberProps) {
   const role = member.role === 'store' ? 'storage member' : member.role;
   const state = member.state === 'active' ? '' : `, ${member.state}`;
+  const unready = member.alive && member.ready === false && !state ? ', not ready' : '';
+  const purpose = member.in_layout || status.bucket ? role : `${role}, stores no replicas`;
   return (
     <Cell
       name="state"
-      tone={`dotted ${!member.alive ? 'bad' : state ? 'warn' : 'good'}`}
-      detail={member.in_layout || status.bucket ? role : `${role}, stores no replicas`}
+      tone={`dotted ${!member.alive || hasFault(member) ? 'bad' : state || unready ? 'warn' : 'good'}`}
+      detail={(unready && member.unready_reason) || purpose}
     >
-      {(member.alive ? 'alive' : 'dead') + state}
+      {(member.alive ? 'alive' : 'dead') + state + unready}
     </Cell>
   );
 }

@@ -52,9 +52,9 @@ function Alarms({ status }: { status: ClusterStatus }) {
   const names = (ids: string[]) => ids.map((id) => nameOf(status, id)).join(', ');
   const items = degraded.map((text) => <li key={text}>{text}</li>);
   return (
-    <Notice tone="warn">
+    <Notice tone={status.health === 'down' ? 'bad' : 'warn'}>
       <div id="alarms">
-        <h2>Needs attention</h2>
+        <h2>{status.health === 'down' ? 'Pushes through this node fail' : 'Needs attention'}</h2>
         <ul id="degraded">{items.slice(0, maxOpenAlarms)}</ul>
         {items.length > maxOpenAlarms && (
           <details>

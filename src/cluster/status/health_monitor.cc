@@ -1,0 +1,143 @@
+#include "cluster/status/health_monitor.h"
+
+#include <utility>
+
+#include "base/redact.h"
+#include "io/wait.h"
+
+namespace hansa::cluster {
+namespace {
+
+constexpr io::Duration health_round = std::chrono::milliseconds(500);
+// Rounds are shorter while a young process waits for its first readiness.
+constexpr io::Duration early_health_round = std::chrono::milliseconds(100);
+constexpr io::Duration early_health_time = std::chrono::seconds(20);
+constexpr io::Duration health_probe_limit = std::chrono::seconds(15);  // Lets a new probe notice the end of a hang.
+constexpr std::size_t max_fault_error_bytes = 400;
+
+PeerEvidence evidence_of(const HeartbeatMonitor::Report& report, io::MonotonicTime now) {
+  PeerEvidence evidence{.condition = *report.condition, .reaches_others = report.reaches_others};
+  for (auto& [ability, state] : evidence.condition.abilities) state.age += now - report.received;
+  if (report.reaches_this_node) {
+    evidence.callback = PeerEvidence::Callback::succeeded;
+  } else {
+    evidence.callback = report.reverse_error.empty() ? PeerEvidence::Callback::pending : PeerEvidence::Callback::failed;
+  }
+  return evidence;
+}
+
+}  // namespace
+
+HealthMonitor::HealthMonitor(io::Clock& clock, Logger& log, Peers peers, std::vector<HealthCheck> checks)
+    : clock_(clock), log_(log), peers_(std::move(peers)) {
+  if (peers_.members != nullptr) {
+    checks.push_back({.ability = Ability::be_called, .inspect = [this] { return callback_error(evidence_); }});
+  }
+  for (HealthCheck& check : checks) {
+    const AbilityTracker tracker(check.schedule, clock_.monotonic());
+    tracked_.push_back({.check = std::move(check), .tracker = tracker});
+  }
+}
+
+void HealthMonitor::run(io::TaskScope& scope) {
+  round(scope, io::Duration::zero());
+  scope.spawn("health", loop(scope));
+}
+
+std::shared_ptr<const Condition> HealthMonitor::condition() const {
+  const MutexLock guard(mutex_);
+  return condition_;
+}
+
+io::Task<void> HealthMonitor::loop(io::TaskScope& scope) {
+  while (true) {
+    const io::Duration step = was_ready_ || uptime_ >= early_health_time ? health_round : early_health_round;
+    auto slept = co_await io::sleep_for(step);
+    if (!slept) co_return;
+    round(scope, step);
+  }
+}
+
+void HealthMonitor::round(io::TaskScope& scope, io::Duration step) {
+  const io::MonotonicTime now = clock_.monotonic();
+  const auto before = condition();
+  uptime_ += step;
+  collect_evidence(*before);
+  Condition own;
+  for (Tracked& tracked : tracked_) {
+    auto& [check, tracker] = tracked;
+    tracker.advance(step, now, check.outcomes ? check.outcomes() : io::Outcomes());
+    if (check.inspect) {
+      tracker.end_probe(check.inspect(), now);
+    } else if (tracker.is_due((check.suspected && check.suspected()) ||
+                              is_proof_wanted(check.ability, *before, evidence_))) {
+      tracker.begin_probe(now);
+      scope.spawn("health probe", probe(tracked));
+    }
+    own.abilities[check.ability] = tracker.state(now);
+  }
+  if (peers_.describe) peers_.describe(own);
+  own.reason = decide(own);
+  own.ready = own.reason.empty();
+  publish(std::move(own));
+}
+
+io::Task<void> HealthMonitor::probe(Tracked& tracked) {
+  const auto done = co_await io::with_deadline(health_probe_limit, tracked.check.probe());
+  if (!done && done.error().code == ErrorCode::cancelled) co_return;
+  // Everyone who may read the status sees the error.
+  std::string error = done ? "" : without_paths(done.error().message).substr(0, max_fault_error_bytes);
+  if (!done && error.empty()) error = to_string(done.error().code);
+  tracked.tracker.end_probe(std::move(error), clock_.monotonic());
+}
+
+void HealthMonitor::collect_evidence(const Condition& own) {
+  evidence_.clear();
+  if (peers_.members == nullptr) return;
+  const auto metadata = own.abilities.find(Ability::read_metadata);
+  const bool view_is_current =
+      metadata != own.abilities.end() && metadata->second.error.empty() && !metadata->second.in_doubt;
+  for (const MemberState& member : peers_.members->members()) {
+    if (member.id == peers_.members->self()) continue;
+    PeerEvidence& evidence = evidence_.emplace_back();
+    const HeartbeatMonitor::Report report = peers_.heartbeats->report(member.id);
+    if (peers_.watch->responds(member.id)) {
+      if (report.condition && !peers_.heartbeats->leaving(member.id))
+        evidence = evidence_of(report, clock_.monotonic());
+      continue;
+    }
+    if (report.failed_pings == 0) evidence.callback = PeerEvidence::Callback::pending;
+    // A node that reaches no member learns from the metadata whether the others reach each other.
+    if (view_is_current && member.alive && peers_.reaches_peers && peers_.reaches_peers(member.id)) {
+      evidence.condition = {.ready = true, .abilities = {{Ability::call_peers, {.age = metadata->second.age}}}};
+    }
+  }
+}
+
+std::string HealthMonitor::decide(const Condition& own) {
+  if (peers_.wants_clients && !peers_.wants_clients()) return std::string(not_serving);
+  if (was_ready_) return unready_reason(own, evidence_);
+  std::string reason = first_unready_reason(own, evidence_, uptime_);
+  if (reason.empty() && peers_.first_wait) reason = peers_.first_wait(own, uptime_);
+  return reason;
+}
+
+void HealthMonitor::publish(Condition now) {
+  const auto before = condition();
+  for (const auto& [ability, state] : now.abilities) {
+    if (now.lacks(ability) && !before->lacks(ability)) {
+      log_.warn("a health check is failing", {{"check", to_string(ability)}, {"error", state.error}});
+    } else if (!now.lacks(ability) && before->lacks(ability)) {
+      log_.info("a health check is passing again", {{"check", to_string(ability)}});
+    }
+  }
+  if (!now.ready && now.reason != before->reason) log_.info("this node is not ready", {{"reason", now.reason}});
+  if (now.ready && !before->reason.empty()) log_.info("this node is ready");
+  was_ready_ = was_ready_ || now.ready;
+  auto shared = std::make_shared<const Condition>(std::move(now));
+  if (peers_.heartbeats != nullptr) peers_.heartbeats->set_condition(shared);
+  const MutexLock guard(mutex_);
+  condition_ = std::move(shared);
+}
+
+}  // namespace hansa::cluster
