@@ -106,7 +106,7 @@ class ManagedEtcd(Case):
         cluster = self.cluster(nodes=1)
         one, two = cluster.nodes[0], cluster.tool.add()
         configure(two, peerPort=ct.tool.free_ports(1)[0], binary=shutil.which('false'))  # The learner cannot start.
-        cluster.start(2)
+        cluster.start(2, wait=False)
         cluster.wait(lambda: 'starting etcd as a learner' in two.log_tail(100), 60, 'the learner is added')
         cluster.terminate(2)
         configure(two)

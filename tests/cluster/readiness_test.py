@@ -98,6 +98,8 @@ class FirstReadiness(ct.TestCase):
         client = ct.Node(cluster.urls[0], 60.0)
         lost, *digests = [client.push_blob('app', blob) for blob in rt.random_blobs(1, 20, 4_000_000)]
         next(cluster.nodes[0].data.glob(f'blobs/sha256/*/{lost.removeprefix("sha256:")}')).unlink()
+        cluster.terminate(1)  # It has the file open.
+        cluster.start(1)
         node = cluster.tool.add()
         set_config(node, {'cluster': {'limits': {'backfillRate': 1 << 20}}})
         for _ in range(2):

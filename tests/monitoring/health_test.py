@@ -28,8 +28,9 @@ LOADED_SECONDS, IDLE_SECONDS, SLACK, SECONDS = 15, 60, 1 if ht.FULL else 4, 120
 EXPRESSIONS = {rule['alert']: rule['expr'] for rule in RULES}
 FIRST_GROUP = 40_000  # Each node runs with its own group id, by which the firewall recognizes its calls.
 
-# `health` has one word for each node. An asterisk marks a node that is not ready.
-Row = collections.namedtuple('Row', 'fault health default', defaults=[False])
+# `health` has one word for each node. An asterisk marks a node that is not ready. `default` selects the row for
+# the default tier, and `checks_fail` says that a health check of some node fails.
+Row = collections.namedtuple('Row', 'fault health default checks_fail', defaults=[False, True])
 ONE_BROKEN, ALL_BROKEN = 'degraded degraded down*', 'down down down'
 
 
@@ -129,7 +130,7 @@ class Managed(Deployment):
 
 class External(Deployment):
     peer_port = 'peer'
-    rows = [Row('etcd_without_quorum', ALL_BROKEN, True), Row('etcd_dead', 'healthy healthy healthy'),
+    rows = [Row('etcd_without_quorum', ALL_BROKEN, True), Row('etcd_dead', 'healthy healthy healthy', checks_fail=False),
             Row('peers_cut', ONE_BROKEN), Row('disk_full', ONE_BROKEN), Row('disk_read_only', ONE_BROKEN, True)]
 
     def make_cluster(self, directory):
@@ -150,7 +151,8 @@ class Bucket(Deployment):
     peer_port = 'http'
     rows = [Row('bucket_refuses_writes', ALL_BROKEN, True), Row('bucket_away', ALL_BROKEN, True),
             Row('bucket_refuses_one_node', ONE_BROKEN), Row('bucket_hangs', ALL_BROKEN),
-            Row('peers_cut', 'degraded degraded degraded'), Row('peers_cannot_call', 'degraded degraded degraded*'),
+            Row('peers_cut', 'degraded degraded degraded', checks_fail=False),
+            Row('peers_cannot_call', 'degraded degraded degraded*'),
             Row('disk_full', ONE_BROKEN, True), Row('disk_read_only', ONE_BROKEN)]
     refusal = staticmethod(store_proxy.only(lambda request: request.kind in store_proxy.WRITES,
                                             store_proxy.error(403, 'AccessDenied')))
@@ -232,22 +234,29 @@ class Table:
         """Returns what the nodes and Prometheus say, in the form of expected()."""
         words = [json.loads(ct.tool.get(node.url + '/v2/_hansa/cluster', 10.0)[1])['health'] +
                  ('' if node.is_ready() else '*') for node in self.nodes]
-        names = ('HansaUnavailable', 'HansaClusterDown', 'HansaClusterDegraded')
+        names = ('HansaUnavailable', 'HansaClusterDown', 'HansaClusterDegraded', 'HansaHealthCheckFailing')
         unready = self.prometheus.query(EXPRESSIONS['HansaNodeNotReady']) or []
         return (words, {name for name in names if self.prometheus.query(EXPRESSIONS[name])},
                 {series['metric']['instance'] for series in unready})
 
-    def expected(self, words):
+    def expected(self, row):
+        words = row.health.split()
         alerts = {'HansaClusterDown': any(word.startswith('down') for word in words),
-                  'HansaClusterDegraded': set(words) != {'healthy'}}
+                  'HansaClusterDegraded': set(words) != {'healthy'}, 'HansaHealthCheckFailing': row.checks_fail}
         return (words, {name for name, fires in alerts.items() if fires},
                 {node.name for node, word in zip(self.nodes, words) if word.endswith('*')})
 
-    def wait_reports(self, words, seconds, what):
+    def wait_reports(self, row, seconds):
+        """Returns the names of the nodes that were not ready at some time during the wait."""
+        unready = set()
+
         def agree():
-            self.assertEqual(self.reports(), self.expected(words), [node.members() for node in self.nodes[-1:]])
+            reports = self.reports()
+            unready.update(node.name for node, word in zip(self.nodes, reports[0]) if word.endswith('*'))
+            self.assertEqual(reports, self.expected(row), [member.get('faults') for member in self.nodes[-1].members()])
             return True
-        self.cluster.wait(agree, seconds, what, pause=0.5)
+        self.cluster.wait(agree, seconds, f'the reports of {row.fault}', pause=0.5)
+        return unready
 
     def check_requests(self, words, old):
         """A push works exactly through the nodes that are not down, and every ready node serves what was pushed."""
@@ -265,7 +274,7 @@ class Table:
         self.cluster, self.nodes = deployment.cluster, deployment.nodes
         self.prometheus = Prometheus(stack, self.directory, self.cluster.urls)
         for row in rows:
-            self.wait_reports(['healthy'] * len(self.nodes), SECONDS, f'all is healthy before {row.fault}')
+            self.wait_reports(Row(f'no fault before {row.fault}', 'healthy ' * len(self.nodes), checks_fail=False), SECONDS)
             old = push(self.nodes[0], SECONDS)
             self.assertNotIsInstance(old, str)
             for node in self.nodes:
@@ -273,12 +282,13 @@ class Table:
             with getattr(deployment, row.fault)():
                 with load(self.nodes if loaded else []):
                     began = time.monotonic()
-                    self.wait_reports(row.health.split(), (LOADED_SECONDS if loaded else IDLE_SECONDS) * SLACK, row.fault)
+                    unready = self.wait_reports(row, (LOADED_SECONDS if loaded else IDLE_SECONDS) * SLACK)
                     print(f'{self.kind.__name__}, {row.fault}: reported after {time.monotonic() - began:.1f} s')
                 if 'healthy' in row.health:  # Nothing had to change, so etcd may still be electing a leader.
                     self.cluster.wait(lambda: not any(isinstance(push(node, 10), str) for node in self.nodes), SECONDS, 'pushes')
                 self.check_requests(row.health.split(), old)
-                self.wait_reports(row.health.split(), SECONDS, f'{row.fault} is still reported')
+                unready |= self.wait_reports(row, SECONDS)
+                self.assertEqual(unready, self.expected(row)[2], f'{row.fault} made other nodes unready for a while')
 
     @pytest.mark.slow
     @isolation.isolated
