@@ -594,6 +594,7 @@ components:
           type: object
           properties:
             pending: {type: integer}
+            scanning: {type: boolean, description: More blobs may be missing.}
             pending_bytes: {type: integer}
             fetched_bytes: {type: integer}
             surplus: {type: integer}

@@ -267,7 +267,7 @@ class AllMachinesLost(ct.TestCase):
         # The former members count until they are forgotten, because their disks may come back.
         first = again.nodes[0]
         for lost in [m['id'] for m in first.members() if m['id'] != first.id]:
-            again.hansa('cluster', 'forget', lost, first.config)
+            again.hansa('cluster', 'forget', '--discard-blobs', lost, first.config)
         again.wait(lambda: client.push_image('lost/app', 'v1', seed=4)[0] == digest, 60, 'a push to the only member')
         self.assertEqual(client.tag('lost/app', 'v1'), (digest, False))
         for blob in blobs:
