@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "catalog/records/object_records.h"
+#include "meta/log/bucket_log.h"
 
 namespace hansa::sim {
 namespace {
@@ -17,9 +18,10 @@ meta::log::Timings short_timings(const BucketClusterOptions& options) {
   return {.lease_ttl = seconds(6),
           .renew_interval = seconds(2),
           .poll_interval = milliseconds(500),
-          .verify_interval = seconds(30),
+          .verify_interval = sim_verify_interval,
           .retry_interval = milliseconds(50),
           .read_timeout = seconds(1),
+          .look_ahead_after = sim_look_ahead_after,
           .write_timeout = seconds(2),
           .forward_timeout = milliseconds(300),
           .barrier_deadline = seconds(2),
@@ -27,6 +29,21 @@ meta::log::Timings short_timings(const BucketClusterOptions& options) {
           .checkpoint_entries = options.checkpoint_entries,
           .retention = options.retention};
 }
+
+// Like a DynamoDB table, it cannot be listed.
+class TableModelLog final : public meta::log::CommitLog {
+ public:
+  explicit TableModelLog(BucketClient& table) : items_(table, BucketCluster::prefix()) {}
+  std::string location() const override { return items_.location(); }
+  io::Task<Result<std::optional<std::string>>> get(meta::log::ItemName name) override { return items_.get(name); }
+  io::Task<Result<void>> create(meta::log::ItemName name, io::SharedBytes value) override {
+    return items_.create(name, std::move(value));
+  }
+  io::Task<Result<void>> remove(meta::log::ItemName name) override { return items_.remove(name); }
+
+ private:
+  meta::log::BucketLog items_;
+};
 
 bool same_row(const meta::KeyValue& a, const meta::KeyValue& b) {
   return std::tie(a.key, a.value, a.create, a.mod, a.version) == std::tie(b.key, b.value, b.create, b.mod, b.version);
@@ -53,10 +70,42 @@ BucketCluster::~BucketCluster() {
 void BucketCluster::before_start(Machine& machine) {
   machine.id = io::NodeId(machine.random.hex(8));
   machine.log.info("starting the node", {{"node", machine.id.value()}});
-  Connections& connections = connections_[machine.name] = Connections();
-  for (BucketModel& service : services_) connections.clients.emplace_back(service, machine.name);
-  BucketClient& under_log = options_.log_in_table ? connections.clients.back() : connections.clients.front();
-  connections.log = std::make_unique<meta::log::BucketLog>(under_log, "_hansa/" + std::string(sim_cluster_id) + "/");
+  connections_[machine.name] = connect(machine.name);
+}
+
+BucketCluster::Connections BucketCluster::connect(const std::string& name) {
+  Connections connections;
+  for (BucketModel& service : services_) connections.clients.emplace_back(service, name);
+  if (options_.log_in_table) {
+    connections.log = std::make_unique<TableModelLog>(connections.clients.back());
+  } else {
+    connections.log = std::make_unique<meta::log::BucketLog>(connections.clients.front(), prefix());
+  }
+  return connections;
+}
+
+Result<meta::log::RestoreReport> BucketCluster::restore_log(meta::log::RestoreRequest request) {
+  Machine& machine = machines_.front();
+  Connections connections = connect("restore");
+  meta::log::StoreOptions options;
+  options.cluster_id = sim_cluster_id;
+  options.prefix = prefix();
+  options.view.path = std::string(data_root) + "/command.db";
+  HANSA_CHECK(machine.disk.make_directories(std::string(data_root)));
+  const meta::log::StorePorts ports{.commit_log = *connections.log,
+                                    .bucket = connections.clients.front(),
+                                    .disk = machine.disk,
+                                    .clock = machine.clock,
+                                    .random = machine.random,
+                                    .log = machine.log,
+                                    .executor = executor_};
+  return run(world_, executor_, meta::log::restore(ports, std::move(options), std::move(request)));
+}
+
+std::string BucketCluster::newest_checkpoint() {
+  BucketClient client(services_.front(), "restore");
+  const auto names = run(world_, executor_, meta::log::list_checkpoints(client, prefix()));
+  return names && !names->empty() ? names->front() : "";
 }
 
 void BucketCluster::configure(Machine& machine, node::Ports& ports, node::Options& options) {

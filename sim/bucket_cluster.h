@@ -5,6 +5,7 @@
 // Thread safety: use it only from the world's thread.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -13,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "meta/log/bucket_log.h"
+#include "meta/log/restore.h"
 #include "sim/ports/bucket_model.h"
 #include "sim/sim_members.h"
 
@@ -21,6 +22,9 @@ namespace hansa::sim {
 
 inline constexpr std::string_view sim_cluster_id = "sim";
 inline constexpr std::string_view sim_route = "/other";
+// See meta::log::Timings.
+inline constexpr io::Duration sim_verify_interval = std::chrono::seconds(30);
+inline constexpr io::Duration sim_look_ahead_after = std::chrono::milliseconds(200);
 
 struct BucketClusterOptions {
   std::size_t nodes = 3;
@@ -41,19 +45,22 @@ class BucketCluster final : public SimMembers {
   BucketClusterOptions& options() { return options_; }  // Changes apply to processes that start later.
   // Returns all buckets and tables.
   std::deque<BucketModel>& services() { return services_; }
+  BucketModel& log_service() { return options_.log_in_table ? services_.back() : services_.front(); }
+  static std::string prefix() { return "_hansa/" + std::string(sim_cluster_id) + "/"; }
   // Returns the buckets that hold content, by store name.
   const std::map<std::string, BucketModel*>& stores() const { return stores_; }
 
   // Empties the member's disk. REQUIRES: not running.
   void wipe(std::size_t i) { roll_back_disk(machines_[i], nullptr); }
   void cut_from(BucketModel& service, std::size_t i) { service.cut(machines_[i].name); }
-  void cut_from_metadata(std::size_t i) override {
-    cut_from(options_.log_in_table ? services_.back() : services_.front(), i);
-  }
+  void cut_from_metadata(std::size_t i) override { cut_from(log_service(), i); }
   // Ends all partitions and outages.
   void heal();
   // Restarts the members whose start has failed, as a service manager would do.
   void restart_failed();
+  // Runs `hansa restore --log` on the first machine. REQUIRES: no member is running.
+  Result<meta::log::RestoreReport> restore_log(meta::log::RestoreRequest request);
+  std::string newest_checkpoint();  // It may be a saved view.
 
   // Returns the reasons with which nodes have stopped because they did not trust the log.
   const std::vector<std::string>& stops() const { return stops_; }
@@ -65,9 +72,10 @@ class BucketCluster final : public SimMembers {
   // The connections of one process.
   struct Connections {
     std::deque<BucketClient> clients;  // One for each of services_.
-    std::unique_ptr<meta::log::BucketLog> log;
+    std::unique_ptr<meta::log::CommitLog> log;
   };
 
+  Connections connect(const std::string& name);
   void before_start(Machine& machine) override;
   void configure(Machine& machine, node::Ports& ports, node::Options& options) override;
   bool repeats_start() const override { return false; }  // Another attempt needs another node id.

@@ -63,6 +63,9 @@ class BucketModel {
     cut_.clear();
   }
 
+  // Removes an object as an operator's mistake would, and returns whether it existed. It counts as no deletion.
+  bool lose(const std::string& key) { return objects_.erase(key) > 0; }
+
   const std::map<std::string, io::SharedBytes>& objects() const { return objects_; }
   const std::map<std::string, Upload>& uploads() const { return uploads_; }  // By id.
   // Returns how many objects have been deleted so far.

@@ -17,10 +17,13 @@ BucketFaultInjector::BucketFaultInjector(World& world, BucketCluster& cluster, B
       member_random_(world.random("members")),
       disk_random_(world.random("disks")),
       network_random_(world.random("network faults")),
-      bucket_random_(world.random("bucket faults")) {}
+      bucket_random_(world.random("bucket faults")),
+      loss_random_(world.random("time of the log loss")),
+      loss_(world, cluster) {}
 
 void BucketFaultInjector::inject() {
   if (kinds_.crashes && !paused_across_trim_ && heal_random_.one_in(25)) pause_across_trim();
+  if (kinds_.bucket && !lost_log_item_ && loss_random_.one_in(6)) lose_log_item();
   if (heal_random_.one_in(2)) cluster_.heal();
   cluster_.restart_failed();
   if (kinds_.crashes) inject_crashes();
@@ -86,6 +89,34 @@ void BucketFaultInjector::pause_across_trim() {
   world_.run_for(duration + std::chrono::seconds(1));
 }
 
+// The other faults go on for a while, except those that could destroy the last view with the deleted entry.
+void BucketFaultInjector::lose_log_item() {
+  constexpr std::uint64_t max_further_rounds = 4;
+  constexpr std::uint64_t longest_round_ms = 1500;
+  for (std::size_t i = 0; i < cluster_.size(); ++i) cluster_.disk(i).clear_faults();
+  lost_log_item_ = (loss_random_.one_in(3) && loss_.delete_last_entry()) || loss_.delete_old_item();
+  if (!lost_log_item_) return;
+  for (std::uint64_t rounds = loss_random_.below(max_further_rounds); rounds > 0; --rounds) {
+    if (kinds_.crashes) inject_pauses();
+    if (kinds_.network) inject_network_faults();
+    world_.run_for(std::chrono::milliseconds(loss_random_.below(longest_round_ms)));
+  }
+  if (kinds_.crashes && loss_random_.one_in(4)) {
+    ++crashes_;
+    for (std::size_t i = 0; i < cluster_.size(); ++i) {
+      if (cluster_.running(i)) cluster_.kill(i, Loss::nothing);
+    }
+  }
+  end_service_faults();
+  cluster_.start_all();
+  world_.run_for(cluster_.end_pauses());
+  loss_problems_ = loss_.follow_messages();
+  if (!kinds_.crashes || !loss_problems_.empty() || loss_random_.one_in(2)) return;
+  ++crashes_;
+  kill_and_wipe_all();  // From now on, only the repaired log has the acknowledged writes.
+  cluster_.start_all();
+}
+
 void BucketFaultInjector::end_service_faults() {
   cluster_.heal();
   cluster_.network().set({});
@@ -149,6 +180,7 @@ std::vector<std::string> BucketFaultInjector::await_members() {
 }
 
 std::vector<std::string> BucketFaultInjector::recover() {
+  if (!loss_problems_.empty()) return loss_problems_;
   end_service_faults();
   cluster_.start_all();
   // Slow requests that are under way must end, and the nodes must leave their longest backoff.

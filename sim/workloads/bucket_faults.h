@@ -1,6 +1,6 @@
 // BucketFaultInjector injects the faults of the bucket workloads: crashes with and without the loss of the disk, pauses
-// that outlast leases and the trimming of the log, clock changes, disk errors, partitions, and every fault of
-// BucketModel. None of them permits the loss of an acknowledged write.
+// that outlast leases and the trimming of the log, clock changes, disk errors, partitions, every fault of
+// BucketModel, and the deletion of one item of the log. None of them permits the loss of an acknowledged write.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sim/bucket_cluster.h"
+#include "sim/workloads/log_loss.h"
 
 namespace hansa::sim {
 
@@ -15,7 +16,7 @@ struct BucketFaultKinds {
   bool crashes = true;  // Includes pauses and clock changes.
   bool disks = true;
   bool network = true;
-  bool bucket = true;
+  bool bucket = true;  // Includes the deletion of an item of the log.
 };
 
 class BucketFaultInjector {
@@ -34,6 +35,7 @@ class BucketFaultInjector {
   void inject_crashes();
   void inject_pauses();
   void pause_across_trim();
+  void lose_log_item();
   void inject_disk_faults();
   void inject_network_faults();
   void inject_bucket_faults();
@@ -51,7 +53,11 @@ class BucketFaultInjector {
   SimRandom disk_random_;
   SimRandom network_random_;
   SimRandom bucket_random_;
+  SimRandom loss_random_;
+  LogLoss loss_;
   bool paused_across_trim_ = false;
+  bool lost_log_item_ = false;
+  std::vector<std::string> loss_problems_;
 };
 
 }  // namespace hansa::sim

@@ -6,6 +6,7 @@
 #include "catalog/records/backup_records.h"
 #include "catalog/records/record_kinds.h"
 #include "io/wait.h"
+#include "meta/inherited_view.h"
 
 namespace hansa::catalog {
 
@@ -84,6 +85,9 @@ Result<std::unique_ptr<Catalog>> Catalog::open(meta::MetadataStore& store, Read 
 }
 
 Result<void> Catalog::start() {
+  if (const auto* view = dynamic_cast<const meta::InheritedView*>(&store_)) {
+    if (const auto began = view->inherited_barrier()) last_barrier_ = began->since_boot.count();
+  }
   HANSA_TRY(const Revision revision, learn_tick());
   const auto listener = [this](const meta::ChangeSet& changes) {
     if (changes.more) tick_stale_ = true;

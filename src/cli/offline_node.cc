@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <filesystem>
 #include <optional>
 #include <utility>
 
@@ -43,6 +44,31 @@ Result<void> check_checkpoint_name(const std::string& wanted, const std::vector<
   for (std::size_t i = 0; i < std::min(names.size(), max_named_checkpoints); ++i) list += "\n  " + names[i];
   const std::string known = names.empty() ? "the bucket has none" : "use \"latest\" or one of these, newest first:";
   return make_error(ErrorCode::not_found, "there is no checkpoint \"" + wanted + "\"; " + known + list);
+}
+
+std::string view_copies_directory(const config::Config& config) {
+  return server::command_directory(config) + "/views";
+}
+
+// Copies the views of this machine's stopped nodes, because opening one without its projections would change it.
+Result<std::vector<std::string>> copy_stopped_views(io::Disk& disk, const config::Config& config) {
+  std::error_code error;
+  std::filesystem::remove_all(view_copies_directory(config), error);
+  HANSA_CHECK(disk.make_directories(view_copies_directory(config)));
+  std::vector<std::string> copies;
+  for (const std::string& directory : server::bucket_directories(config.storage.root)) {
+    const std::string view = directory + "/view.db";
+    if (directory == server::command_directory(config) || !std::filesystem::exists(view, error)) continue;
+    const auto lock = disk.lock(directory);
+    if (!lock) return Error(lock.error()).with_context("failed to read the view in " + directory + "; stop its node");
+    copies.push_back(view_copies_directory(config) + "/" + std::to_string(copies.size()) + ".db");
+    for (const char* suffix : {"", "-wal"}) {
+      if (std::filesystem::exists(view + suffix, error))
+        std::filesystem::copy_file(view + suffix, copies.back() + suffix, error);
+      if (error) return make_error(ErrorCode::unavailable, "failed to copy " + view + suffix + ": " + error.message());
+    }
+  }
+  return copies;
 }
 
 }  // namespace
@@ -102,7 +128,7 @@ Result<std::string> OfflineNode::run_operation(std::string verb) {
   return wait_for_result(executor(), node_->cluster_operation(std::move(verb), {}));
 }
 
-Result<std::vector<std::string>> OfflineNode::restore_log(const std::string& checkpoint) {
+Result<std::vector<std::string>> OfflineNode::restore_log(const std::string& checkpoint, bool discard_newer) {
   if (config_.cluster.etcd) {
     return make_error(ErrorCode::unsupported,
                       "this cluster keeps its metadata in an external etcd; restore that with etcd's own tools");
@@ -123,11 +149,18 @@ Result<std::vector<std::string>> OfflineNode::restore_log(const std::string& che
                                     .executor = executor()};
   HANSA_TRY(const auto names, wait_for_result(executor(), meta::log::list_checkpoints(ports.bucket, options.prefix)));
   HANSA_CHECK(check_checkpoint_name(checkpoint, names));
-  HANSA_TRY(const auto report,
-            wait_for_result(executor(), meta::log::restore(ports, options, checkpoint == "latest" ? "" : checkpoint)));
+  HANSA_TRY(auto views, copy_stopped_views(*disk_, config_));
+  meta::log::RestoreRequest request{.checkpoint = checkpoint == "latest" ? "" : checkpoint,
+                                    .discard_newer = discard_newer,
+                                    .view_files = std::move(views)};
+  const auto report = wait_for_result(executor(), meta::log::restore(ports, options, std::move(request)));
+  std::error_code ignored;
+  std::filesystem::remove_all(view_copies_directory(config_), ignored);
+  if (!report) return report.error();
   return std::vector<std::string>{
-      "Restored " + std::to_string(report.keys) + " records from the checkpoint " + report.checkpoint + " and " +
-          std::to_string(report.replayed) + " later log entries.",
+      "Restored " + std::to_string(report->keys) + " records from the checkpoint " + report->checkpoint + " and " +
+          std::to_string(report->replayed) + " later log entries." +
+          (report->discarded.empty() ? "" : " Discarded " + report->discarded + "."),
       "1. Start the nodes. A node that was still running stops by itself and must be started again.",
       "2. Run `hansa scrub` to find images whose blobs were deleted after the restored state.",
       "3. Run `hansa cluster clear-alarm`. Until then, garbage collection deletes no blobs."};

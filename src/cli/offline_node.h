@@ -38,7 +38,7 @@ class OfflineNode {
 
   // Restores the commit log of a bucket instead of starting the node (meta/log/restore.h). `checkpoint` is a name or
   // "latest". Returns instructions for the operator, one per line.
-  Result<std::vector<std::string>> restore_log(const std::string& checkpoint);
+  Result<std::vector<std::string>> restore_log(const std::string& checkpoint, bool discard_newer);
 
  private:
   Result<void> prepare(server::BucketConnection::Purpose purpose);

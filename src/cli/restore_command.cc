@@ -213,7 +213,7 @@ Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& argu
                       "the node of this configuration is running, and a restore would stop every node of the "
                       "cluster; stop all nodes first");
   }
-  return OfflineNode(config, log).restore_log(arguments.source);
+  return OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer);
 }
 
 Result<void> restore_generation(const RestoreArguments& arguments, const config::Config& config, Logger& log) {

@@ -176,6 +176,8 @@ struct BucketOptions {
   // ids and paths in both.
   meta::log::StoreOptions log;
   bucket::StorageOptions storage;
+  // Optional. Returns why the store of the commit log is unsafe, or empty text.
+  std::function<std::string()> log_hazard = nullptr;
   // The TTL of the node's registration in etcd. A commit log has one lease per node, whose TTL is in `log`.
   io::Duration etcd_lease = std::chrono::seconds(10);
   io::Duration cleanup_interval = std::chrono::minutes(1);  // How often the records of former nodes are removed.

@@ -10,17 +10,21 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "base/mutex.h"
 #include "config/config.h"
 #include "io/asio/event_loops.h"
+#include "meta/dynamodb/table_log.h"
 #include "meta/etcd/grpc_channel.h"
 #include "metrics/server_metrics.h"
 #include "node/bucket/descriptor.h"
 #include "node/node.h"
 #include "object_store/counting_store.h"
 #include "object_store/driver_ports.h"
+#include "server/last_contact.h"
 
 namespace hansa::server {
 
@@ -38,6 +42,7 @@ class BucketConnection {
     Logger& log;
   };
   enum class Purpose : std::uint8_t {
+    serve,    // Like `use`, but during an outage it relies on the node's last contact, if that is recent enough.
     use,      // Creates the cluster if the bucket has none.
     read,     // The cluster must exist.
     restore,  // The cluster must exist, but its DynamoDB table may have been lost.
@@ -50,13 +55,24 @@ class BucketConnection {
   void configure(node::Ports& ports, node::Options& options);
   std::vector<metrics::BucketNumbers::Requests> requests() const;
 
+  // Records when the node last confirmed its view, for a start during an outage. Blocks.
+  Result<void> record_contact(const meta::StoreHealth& health) const;
+  // Repeats the test of create-only writes that a new cluster has passed, because the cluster may be older than that
+  // test or the store may have changed. The node's status reports a failure.
+  io::Task<void> check_existing_store();
+
  private:
   BucketConnection(Ports ports, const config::Config& config) : ports_(ports), config_(config) {}
   object_store::DriverPorts driver_ports() const;
   Result<void> open_drivers();
   io::Task<Result<void>> find_descriptor(Purpose purpose);
-  io::Task<Result<void>> open_table(std::string cluster, bool create);
+  io::Task<Result<void>> open_table(std::string cluster, meta::dynamodb::MissingTable missing);
   io::Task<Result<void>> connect(Purpose purpose);
+  io::Task<Result<void>> connect_or_resume(Purpose purpose);
+  io::Task<Result<void>> open_log(meta::dynamodb::MissingTable missing);
+  struct ProviderStep;
+  io::Task<Result<void>> with_provider_retries(ProviderStep step);
+  std::string places() const;
   std::map<std::string, object_store::ObjectStore*> store_pointers() const;
 
   const Ports ports_;
@@ -64,6 +80,10 @@ class BucketConnection {
   std::unique_ptr<io::HttpClient> http_;
   std::map<std::string, std::unique_ptr<object_store::CountingStore>> stores_;
   node::Descriptor descriptor_;
+  std::optional<LastContact> contact_;  // Set while the start may rely on it, and afterwards if it did.
+  bool found_cluster_ = false;          // The descriptor was read, and not written or remembered.
+  mutable Mutex mutex_;
+  std::string hazard_ HANSA_GUARDED_BY(mutex_);
   std::unique_ptr<meta::log::CommitLog> commit_log_;  // Null if the metadata is in etcd.
   std::unique_ptr<meta::etcd::GrpcRuntime> etcd_;
 };

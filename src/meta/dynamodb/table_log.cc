@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "aws/json_text.h"
+#include "base/mutex.h"
 #include "crypto/base64.h"
 #include "io/wait.h"
 #include "meta/dynamodb/client.h"
@@ -23,7 +24,8 @@ class TableLog final : public log::CommitLog {
   std::string location() const override { return "dynamodb://" + settings_.table + "/" + prefix_; }
 
   io::Task<Result<std::optional<std::string>>> get(log::ItemName name) override {
-    nlohmann::json input = {{"TableName", settings_.table}, {"Key", key_of(name)}, {"ConsistentRead", true}};
+    HANSA_CO_TRY(const std::string attribute, co_await key_attribute());
+    nlohmann::json input = {{"TableName", settings_.table}, {"Key", key_of(attribute, name)}, {"ConsistentRead", true}};
     auto output = co_await client_->call("GetItem", std::move(input));
     if (!output) co_return table_error(std::move(output).error(), settings_);
     if (!output->contains("Item")) co_return std::nullopt;
@@ -37,9 +39,11 @@ class TableLog final : public log::CommitLog {
   }
 
   io::Task<Result<void>> create(log::ItemName name, io::SharedBytes value) override {
-    nlohmann::json input = {
-        {"TableName", settings_.table}, {"Item", key_of(name)}, {"ConditionExpression", "attribute_not_exists(#key)"}};
-    input["ExpressionAttributeNames"]["#key"] = key_attribute_;
+    HANSA_CO_TRY(const std::string attribute, co_await key_attribute());
+    nlohmann::json input = {{"TableName", settings_.table},
+                            {"Item", key_of(attribute, name)},
+                            {"ConditionExpression", "attribute_not_exists(#key)"}};
+    input["ExpressionAttributeNames"]["#key"] = attribute;
     input["Item"][value_attribute]["B"] = crypto::base64_encode(*value);
     auto output = co_await client_->call_once("PutItem", std::move(input));
     if (output) co_return Result<void>{};
@@ -48,22 +52,35 @@ class TableLog final : public log::CommitLog {
   }
 
   io::Task<Result<void>> remove(log::ItemName name) override {
-    nlohmann::json input = {{"TableName", settings_.table}, {"Key", key_of(name)}};
+    HANSA_CO_TRY(const std::string attribute, co_await key_attribute());
+    nlohmann::json input = {{"TableName", settings_.table}, {"Key", key_of(attribute, name)}};
     auto output = co_await client_->call("DeleteItem", std::move(input));
     if (!output) co_return table_error(std::move(output).error(), settings_);
     co_return Result<void>{};
   }
 
  private:
-  nlohmann::json key_of(log::ItemName name) const {
+  io::Task<Result<std::string>> key_attribute() {
+    {
+      const MutexLock guard(mutex_);
+      if (!key_attribute_.empty()) co_return key_attribute_;
+    }
+    HANSA_CO_TRY(std::string found, co_await prepare_table(*client_, settings_, MissingTable::fail));
+    const MutexLock guard(mutex_);
+    key_attribute_ = found;
+    co_return found;
+  }
+
+  nlohmann::json key_of(const std::string& attribute, log::ItemName name) const {
     nlohmann::json key;
-    key[key_attribute_]["S"] = prefix_ + to_string(name);
+    key[attribute]["S"] = prefix_ + to_string(name);
     return key;
   }
 
   const std::unique_ptr<Client> client_;
   const Settings settings_;
-  const std::string key_attribute_;
+  Mutex mutex_;
+  std::string key_attribute_ HANSA_GUARDED_BY(mutex_);  // Empty until the table has been checked.
   const std::string prefix_;
 };
 
@@ -73,7 +90,10 @@ io::Task<Result<std::unique_ptr<log::CommitLog>>> open(object_store::DriverPorts
                                                        std::string cluster_id, MissingTable missing) {
   auto open_client = [&] { return Client::open(ports, settings); };
   HANSA_CO_TRY(auto client, co_await io::blocking(io::Pool::disk, open_client));
-  HANSA_CO_TRY(std::string key_attribute, co_await prepare_table(*client, settings, missing));
+  std::string key_attribute;
+  if (missing != MissingTable::fail_later) {
+    HANSA_CO_TRY(key_attribute, co_await prepare_table(*client, settings, missing));
+  }
   co_return std::make_unique<TableLog>(std::move(client), std::move(settings), std::move(key_attribute), cluster_id);
 }
 

@@ -18,7 +18,8 @@
 namespace hansa::meta::dynamodb {
 
 // Only a new cluster may create its table. For an existing cluster, a missing table is a wrong setting or a lost log.
-enum class MissingTable : std::uint8_t { create, fail };
+// With `fail_later`, open() makes no request, and the first use of the log checks the table.
+enum class MissingTable : std::uint8_t { create, fail, fail_later };
 
 // Checks the table and waits until it is usable. Several nodes may create it concurrently. Fails with
 // ErrorCode::invalid if the table is missing or unsuitable.

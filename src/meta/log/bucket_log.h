@@ -3,9 +3,11 @@
 // Thread safety: as for the ObjectStore.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "meta/log/commit_log.h"
 #include "object_store/object_store.h"
@@ -25,6 +27,7 @@ class BucketLog final : public CommitLog {
     return bucket_.create(key(name), std::move(value));
   }
   io::Task<Result<void>> remove(ItemName name) override { return bucket_.remove(key(name)); }
+  io::Task<Result<std::vector<std::uint64_t>>> list_entries(std::uint64_t first, std::uint64_t last) override;
   io::Task<Result<bool>> is_public(ItemName name) override { return bucket_.is_public(key(name)); }
 
  private:

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -15,6 +16,7 @@ namespace hansa::meta::log {
 namespace {
 
 constexpr std::string_view manifest_name = "manifest";
+constexpr std::string_view view_marker = "view-";
 constexpr std::size_t checkpoint_name_random_bytes = 6;
 constexpr std::size_t records_per_read = 64;
 constexpr std::size_t max_checkpoint_object_bytes = max_checkpoint_part_bytes + MiB;  // A part ends after a record.
@@ -34,6 +36,10 @@ std::optional<ListedCheckpoint> parse_checkpoint_name(std::string_view name) {
     name.remove_prefix(static_cast<std::size_t>(end - name.data()));
     if (error != std::errc() || !name.starts_with('-')) return std::nullopt;
     name.remove_prefix(1);
+  }
+  if (name.starts_with(view_marker)) {
+    name.remove_prefix(view_marker.size());
+    listed.view_hash = name.substr(0, name.find('-'));
   }
   return listed;
 }
@@ -101,6 +107,13 @@ io::Task<Result<std::vector<ListedCheckpoint>>> find_checkpoints(object_store::O
   co_return all;
 }
 
+const ListedCheckpoint* find_saved_view(const std::vector<ListedCheckpoint>& listed, const Position& position) {
+  const auto found = std::ranges::find_if(listed, [&position](const ListedCheckpoint& one) {
+    return one.complete && one.entry == position.entry && one.view_hash == short_hash(position.hash);
+  });
+  return found == listed.end() ? nullptr : &*found;
+}
+
 std::string Checkpoints::manifest_key(const std::string& name) const {
   return checkpoint_directory(options_.prefix) + name + "/" + std::string(manifest_name);
 }
@@ -117,7 +130,9 @@ io::Task<Result<CheckpointSummary>> Checkpoints::write(sqlite::Replica& source, 
   Manifest manifest;
   CheckpointRef& ref = manifest.summary.ref;
   ref.entry = state.position.entry;
-  ref.name = padded(trim_point) + "-" + padded(ref.entry) + "-" + ports_.random.hex(checkpoint_name_random_bytes);
+  ref.name = padded(trim_point) + "-" + padded(ref.entry) + "-";
+  if (trim_point == 0) ref.name += std::string(view_marker) + short_hash(state.position.hash) + "-";
+  ref.name += ports_.random.hex(checkpoint_name_random_bytes);
   manifest.summary.state = std::move(state);
   std::vector<std::string> keys;
   auto written = co_await write_objects(source, manifest, keys);
@@ -219,6 +234,19 @@ io::Task<Result<CheckpointSummary>> Checkpoints::load(CheckpointRef ref, sqlite:
   auto finish = [&] { return target.finish_load(state.revision, encode_state(options_.cluster_id, state)); };
   HANSA_CO_CHECK(co_await thread.run(std::move(finish)));
   co_return std::move(manifest.summary);
+}
+
+io::Task<Result<bool>> Checkpoints::is_complete(CheckpointRef ref, const std::vector<ListedCheckpoint>& listed) {
+  const auto found = std::ranges::find(listed, ref.name, &ListedCheckpoint::name);
+  if (found == listed.end()) co_return false;
+  const auto manifest = co_await read_manifest(ref);
+  if (!manifest && manifest.error().code == ErrorCode::corrupt) co_return false;
+  if (!manifest) co_return manifest.error();
+  const std::set<std::string> keys(found->keys.begin(), found->keys.end());
+  for (std::size_t i = 0; i < manifest->part_hashes.size(); ++i) {
+    if (!keys.contains(part_key(ref.name, i))) co_return false;
+  }
+  co_return true;
 }
 
 io::Task<Result<void>> Checkpoints::remove(std::vector<std::string> keys) {

@@ -18,14 +18,20 @@ namespace hansa::meta::log {
 
 inline constexpr std::size_t max_checkpoint_part_bytes = 32 * MiB;
 
-// The name of a checkpoint is "<trim point>-<entry>-<random>", so a list tells enough without a read.
+// The name of a checkpoint is "<trim point>-<entry>-<random>", so a list tells enough without a read. A saved view
+// is a checkpoint that only a restore uses. Its name is "0-<entry>-view-<short hash>-<random>".
 struct ListedCheckpoint {
   std::string name;
   std::uint64_t trim_point = 0;  // The only trim point that can publish it.
   std::uint64_t entry = 0;
   bool complete = false;  // It has a manifest.
   std::vector<std::string> keys;
+  std::string view_hash = {};  // The short_hash() of a saved view's position.
+  bool is_view() const { return trim_point == 0; }
 };
+
+// Returns the complete saved view of this position, or null.
+const ListedCheckpoint* find_saved_view(const std::vector<ListedCheckpoint>& listed, const Position& position);
 
 std::string checkpoint_directory(const std::string& prefix);
 // Returns the checkpoints, including incomplete ones, newest first.
@@ -41,11 +47,14 @@ class Checkpoints {
  public:
   Checkpoints(const StorePorts& ports, const StoreOptions& options) : ports_(ports), options_(options) {}
 
-  // Writes the records of `source`, which must not change meanwhile, and reads everything back.
+  // Writes the records of `source`, which must not change meanwhile, and reads everything back. The trim point 0 makes
+  // it a saved view.
   io::Task<Result<CheckpointSummary>> write(sqlite::Replica& source, State state, std::uint64_t trim_point);
   // Replaces the content of `target`. An empty `ref.hash` accepts any manifest with that name. Fails with
   // ErrorCode::corrupt if an object is missing or damaged.
   io::Task<Result<CheckpointSummary>> load(CheckpointRef ref, sqlite::Replica& target, FeedThread& thread);
+  // Returns true if `listed` shows every object of the checkpoint, and its manifest is sound.
+  io::Task<Result<bool>> is_complete(CheckpointRef ref, const std::vector<ListedCheckpoint>& listed);
   io::Task<Result<void>> remove(std::vector<std::string> keys);
 
   std::string manifest_key(const std::string& name) const;

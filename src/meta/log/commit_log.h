@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "io/buffered_source.h"
@@ -54,6 +55,11 @@ class CommitLog {
   virtual io::Task<Result<void>> create(ItemName name, io::SharedBytes value) = 0;
   // Succeeds if the item is absent.
   virtual io::Task<Result<void>> remove(ItemName name) = 0;
+  // Returns the numbers in [first, last] that have an entry, in ascending order. Fails with ErrorCode::unsupported if
+  // the service cannot list items.
+  virtual io::Task<Result<std::vector<std::uint64_t>>> list_entries(std::uint64_t, std::uint64_t) {
+    co_return make_error(ErrorCode::unsupported, location() + " cannot be listed");
+  }
   // Returns true if a request without credentials can read the item, which must exist. Only buckets allow that.
   virtual io::Task<Result<bool>> is_public(ItemName) { co_return false; }
 };

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/bytes.h"
 #include "meta/log/frame.h"
 
 namespace hansa::meta::log {
@@ -107,6 +108,16 @@ Result<Entry> decode_entry(io::SharedBytes bytes, std::string_view cluster_id) {
   if (!in.finished()) return malformed_error();
   entry.bytes = std::move(bytes);
   return entry;
+}
+
+bool is_seal(const Entry& entry) {
+  const auto batch = entry.batches.size() == 1 ? decode_batch(entry.batches.front()) : std::nullopt;
+  return batch && batch->operations.size() == 1 && std::holds_alternative<op::Seal>(batch->operations.front());
+}
+
+std::string short_hash(std::string_view hash) {
+  constexpr std::size_t bytes = 8;
+  return hex_encode(as_bytes(hash.substr(0, bytes)));
 }
 
 std::string encode_trim_point(std::string_view cluster_id, std::uint32_t format, const TrimPoint& point) {

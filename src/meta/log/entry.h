@@ -95,6 +95,9 @@ struct Entry {
 Entry make_entry(std::string_view cluster_id, std::uint32_t format, const Position& previous,
                  std::span<const std::string_view> batches);
 Result<Entry> decode_entry(io::SharedBytes bytes, std::string_view cluster_id);  // Fails like decode_frame().
+bool is_seal(const Entry& entry);
+// Returns the first hexadecimal digits of a position's hash, which are enough to tell two histories apart.
+std::string short_hash(std::string_view hash);
 
 struct CheckpointRef {
   std::string name;  // Empty if there is no checkpoint.

@@ -1,5 +1,6 @@
 #include "meta/log/log_client.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/mutant.h"
@@ -36,6 +37,44 @@ io::Task<LogClient::Slots> LogClient::get_entries(std::vector<std::uint64_t> num
     slots.items.push_back(*std::move(result));
   }
   co_return slots;
+}
+
+io::Task<Result<std::vector<std::uint64_t>>> LogClient::list_entries(std::uint64_t first, std::uint64_t last) {
+  return log_.list_entries(first, last);
+}
+
+io::Task<Result<std::vector<std::uint64_t>>> LogClient::probe_entries(std::vector<std::uint64_t> numbers) {
+  std::vector<std::uint64_t> found;
+  for (std::size_t first = 0; first < numbers.size(); first += max_parallel_requests) {
+    const auto some = std::span(numbers).subspan(first, std::min(max_parallel_requests, numbers.size() - first));
+    Slots slots = co_await get_entries(std::vector<std::uint64_t>(some.begin(), some.end()));
+    HANSA_CO_CHECK(std::move(slots.status));
+    for (std::size_t i = 0; i < some.size(); ++i) {
+      if (slots.items[i]) found.push_back(some[i]);
+    }
+  }
+  co_return found;
+}
+
+io::Task<Result<std::optional<Entry>>> LogClient::get_sound_entry(std::uint64_t number) {
+  HANSA_CO_TRY(auto item, co_await get({Series::entry, number}));
+  auto entry = parse_entry(number, std::move(item).value_or(""));
+  if (entry) co_return std::optional(*std::move(entry));
+  if (entry.error().code == ErrorCode::unsupported) co_return std::move(entry).error();
+  co_return std::optional<Entry>();
+}
+
+io::Task<Result<Relation>> LogClient::relate(std::uint64_t entry, std::string hash) {
+  Relation relation = Relation::unknown;
+  for (const std::uint64_t number : {entry, entry + 1}) {
+    HANSA_CO_TRY(const auto stored, co_await get_sound_entry(number));
+    if (!stored || is_seal(*stored)) continue;
+    if (short_hash(number == entry ? stored->position.hash : stored->previous_hash) != hash) {
+      co_return Relation::off_chain;
+    }
+    relation = Relation::on_chain;
+  }
+  co_return relation;
 }
 
 io::Task<Result<void>> LogClient::create(ItemName name, io::SharedBytes value) {
@@ -91,25 +130,44 @@ io::Task<Result<LogClient::LastTrimPoint>> LogClient::find_last_trim_point(std::
   co_return last;
 }
 
-io::Task<Result<void>> LogClient::refresh_trim_point() {
-  HANSA_CO_TRY(auto last, co_await find_last_trim_point(trim_point_.number));
-  if (last.number <= trim_point_.number) co_return Result<void>{};
-  HANSA_CO_TRY(TrimPoint point, parse_trim_point(last.number, last.bytes));
+Result<void> LogClient::adopt(std::uint64_t number, std::string bytes) {
+  HANSA_TRY(TrimPoint point, parse_trim_point(number, bytes));
   if (point.through < trim_point_.through) {
-    co_return health_.stop_went_back("trim point " + std::to_string(point.number) + " is below an earlier one");
+    return health_.damaged(Damage::loss, "trim point " + std::to_string(number) + " is below an earlier one");
   }
   trim_point_ = std::move(point);
-  trim_point_bytes_ = std::move(last.bytes);
+  trim_point_bytes_ = std::move(bytes);
   health_.update([this](StoreHealth&, LogStatus& status) {
     status.checkpoint = trim_point_.checkpoint.name;
     status.checkpoint_entry = trim_point_.checkpoint.entry;
   });
-  co_return Result<void>{};
+  return {};
 }
 
-io::Task<Result<void>> LogClient::check_trim_point() {
+io::Task<Result<void>> LogClient::refresh_trim_point(std::uint64_t after) {
+  HANSA_CO_TRY(auto last, co_await find_last_trim_point(std::max(after, trim_point_.number)));
+  if (last.bytes.empty() || last.number <= trim_point_.number) co_return Result<void>{};
+  co_return adopt(last.number, std::move(last.bytes));
+}
+
+io::Task<Result<void>> LogClient::check_trim_point(std::uint64_t after) {
   if (mutant(Mutant::trim_point_not_checked)) co_return Result<void>{};
-  co_return co_await refresh_trim_point();
+  co_return co_await refresh_trim_point(after);
+}
+
+// Every successor of one trim point releases the same entries, so it does not matter whose is stored.
+io::Task<Result<void>> LogClient::keep_trim_point() {
+  const ItemName name{Series::trim, trim_point_.number};
+  if (name.number == 0) co_return Result<void>{};
+  const io::SharedBytes known = io::share_bytes(trim_point_bytes_);
+  HANSA_CO_TRY(auto stored, co_await get(name));
+  if (stored == *known || trim_point_.number != name.number) co_return Result<void>{};
+  if (!stored) {
+    HANSA_CO_CHECK(co_await create_and_confirm(name, known));
+    co_return Result<void>{};
+  }
+  if (parse_trim_point(name.number, *stored)) co_return adopt(name.number, *std::move(stored));
+  co_return health_.damaged(Damage::loss, "trim point " + std::to_string(name.number) + " is damaged");
 }
 
 }  // namespace hansa::meta::log

@@ -22,6 +22,13 @@ inline constexpr int max_create_attempts = 4;
 // Running nodes notice a gap of this many entries. Starting nodes and restores look behind a shorter one.
 inline constexpr std::uint64_t gap_distance = 16;
 
+// What the stored entries say about a position.
+enum class Relation : std::uint8_t {
+  on_chain,   // Its entry is stored, or the next entry continues it.
+  off_chain,  // Its slot or the next holds an entry of another history.
+  unknown,    // Neither slot holds a readable entry.
+};
+
 class LogClient {
  public:
   LogClient(CommitLog& log, const StoreOptions& options, Health& health)
@@ -39,6 +46,14 @@ class LogClient {
     Result<void> status;                            // The error of that read.
   };
   io::Task<Slots> get_entries(std::vector<std::uint64_t> numbers);  // Reads them all at once.
+  // See CommitLog::list_entries().
+  io::Task<Result<std::vector<std::uint64_t>>> list_entries(std::uint64_t first, std::uint64_t last);
+  // Returns those of the numbers that have an entry, at the cost of one read each.
+  io::Task<Result<std::vector<std::uint64_t>>> probe_entries(std::vector<std::uint64_t> numbers);
+  // Returns nullopt if the entry is missing or damaged.
+  io::Task<Result<std::optional<Entry>>> get_sound_entry(std::uint64_t number);
+  // `hash` is the short_hash() of the position. Seals do not count, because a restore may give them any predecessor.
+  io::Task<Result<Relation>> relate(std::uint64_t entry, std::string hash);
 
   // Decode an item that was read under the given number. Errors name the item.
   Result<Entry> parse_entry(std::uint64_t number, std::string bytes) const;
@@ -53,14 +68,17 @@ class LogClient {
   io::Task<Result<LastTrimPoint>> find_last_trim_point(std::uint64_t known);
 
   // Updates trim_point(). Afterwards, a slot above trim_point().through had not been deleted when this call began.
-  io::Task<Result<void>> refresh_trim_point();
+  // The search begins behind `after` if that is higher than the known number, and so passes over missing trim points.
+  io::Task<Result<void>> refresh_trim_point(std::uint64_t after = 0);
   // The same, as the check that must follow every read or create of an entry before its result is used.
-  io::Task<Result<void>> check_trim_point();
+  io::Task<Result<void>> check_trim_point(std::uint64_t after = 0);
+  // Writes the known trim point again if it is missing. Adopts the one that another node has written in its place.
+  io::Task<Result<void>> keep_trim_point();
   const TrimPoint& trim_point() const { return trim_point_; }
-  const std::string& trim_point_bytes() const { return trim_point_bytes_; }
 
  private:
   Error about(ItemName name, Error error) const;
+  Result<void> adopt(std::uint64_t number, std::string bytes);
 
   CommitLog& log_;
   const StoreOptions& options_;

@@ -50,18 +50,18 @@ std::vector<io::NodeId> PeerExchange::preferred_writers() {
   return writers;
 }
 
-io::Task<Result<std::string>> PeerExchange::call(io::NodeId peer, std::string_view verb, std::string body) {
-  const auto current = peers();
-  if (!current) co_return make_error(ErrorCode::unavailable, "this node has no peers");
+io::Task<Result<std::string>> PeerExchange::call(std::shared_ptr<const Peers> group, io::NodeId peer,
+                                                 std::string_view verb, std::string body) {
+  if (!group) co_return make_error(ErrorCode::unavailable, "this node has no peers");
   io::PeerRequest request{.verb = std::string(verb), .arguments = describe_peer_body(body), .body = nullptr};
   request.body = std::make_shared<io::BufferedSource>(std::move(body));
-  HANSA_CO_TRY(const io::PeerResponse response, co_await current->network->call(std::move(peer), std::move(request)));
+  HANSA_CO_TRY(const io::PeerResponse response, co_await group->network->call(std::move(peer), std::move(request)));
   co_return co_await read_peer_body(response.body, response.result);
 }
 
 io::Task<Result<void>> PeerExchange::forward(io::NodeId peer, io::SharedBytes batch, io::Duration timeout) {
   std::string body = Encoder().u64(view_.entry()).raw(*batch).take();
-  auto response = co_await io::with_deadline(timeout, call(peer, append_verb, std::move(body)));
+  auto response = co_await io::with_deadline(timeout, call(peers(), peer, append_verb, std::move(body)));
   if (response) co_return co_await receive_entries(*std::move(response));
   ports_.log.debug("failed to hand a batch to the preferred writer",
                    {{"peer", peer.value()}, {"error", response.error().message}});
@@ -85,7 +85,7 @@ io::Task<void> PeerExchange::send_entries(io::NodeId peer) {
     const std::optional<std::uint64_t> after = std::exchange(sending_[peer], std::nullopt);
     if (!after) break;
     const auto sent = co_await io::with_deadline(options_.timings.forward_timeout,
-                                                 call(peer, entries_verb, encode_entries_after(*after)));
+                                                 call(peers(), peer, entries_verb, encode_entries_after(*after)));
     if (!sent) break;  // The peer reads the log when it notices the gap, or at its next poll.
   }
   sending_.erase(peer);
@@ -116,7 +116,54 @@ io::Task<Result<void>> PeerExchange::receive_entries(std::string body) {
   co_return applied;
 }
 
+io::Task<Result<std::size_t>> PeerExchange::compare_positions(std::shared_ptr<const Peers> group) {
+  if (!group) group = peers();
+  std::size_t answers = 0;
+  if (!group || group->network == nullptr || !group->ranked) co_return answers;
+  std::vector<io::Task<Result<void>>> calls;
+  for (const io::NodeId& node : group->ranked()) {
+    if (node != group->self) calls.push_back(compare_position(group, node, answers));
+  }
+  HANSA_CO_CHECK(co_await run_all(std::move(calls)));
+  co_return answers;
+}
+
+io::Task<Result<void>> PeerExchange::compare_position(std::shared_ptr<const Peers> group, io::NodeId peer,
+                                                      std::size_t& answers) {
+  std::string body = Encoder().u64(view_.entry()).u8(health_.damage() ? 1 : 0).take();
+  const auto response =
+      co_await io::with_deadline(options_.timings.forward_timeout, call(group, peer, position_verb, std::move(body)));
+  if (!response) co_return Result<void>{};
+  Decoder in(*response);
+  const Position theirs{in.u64(), in.text()};
+  const std::string entries(in.rest());
+  if (!in.finished() || epoch_of(theirs.entry) < epoch_of(view_.entry())) co_return Result<void>{};
+  const auto received = co_await receive_entries(entries);
+  reader_.expect(theirs.entry);
+  const bool conflicts = !received && received.error().code == ErrorCode::conflict;
+  if (conflicts || (view_.ready() && theirs.entry == view_.entry() && theirs != view_.state().position)) {
+    co_return health_.damaged(Damage::fork, "node " + peer.value() + " has applied other entries than this node");
+  }
+  ++answers;
+  co_return Result<void>{};
+}
+
+Result<std::string> PeerExchange::serve_position(std::string_view body) {
+  Decoder in(body);
+  const std::uint64_t senders_entry = in.u64();
+  const bool is_damaged = in.u8() != 0;
+  if (!in.finished()) return make_error(ErrorCode::invalid, "a peer sent a position that this node cannot decode");
+  if (!view_.ready()) return view_loading_error();
+  if (is_damaged && senders_entry < view_.entry() && !health_.damage()) {
+    reader_.suspect({.entry = senders_entry + 1, .hash = {}});
+    if (on_suspicion) on_suspicion();
+  }
+  const Position& own = view_.state().position;
+  return Encoder().u64(own.entry).text(own.hash).raw(encode_entries_after(senders_entry)).take();
+}
+
 io::Task<Result<std::string>> PeerExchange::serve(std::string verb, std::string body) {
+  if (verb == position_verb) co_return serve_position(body);
   if (verb == entries_verb) {
     HANSA_CO_CHECK(co_await receive_entries(std::move(body)));
     co_return std::string();

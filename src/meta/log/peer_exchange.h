@@ -2,12 +2,14 @@
 // peer that fails or answers wrongly leads to reads of the log. Private to this module.
 //
 // The body of append_verb is the sender's last entry number and a batch. Its response, and the body of entries_verb,
-// is a list of consecutive entries that have passed the check of the trim point.
+// is a list of consecutive entries that have passed the check of the trim point. The body of position_verb is the
+// sender's last entry number and whether it has found the log damaged. Its response is a position and such a list.
 //
 // Thread safety: set_peers() is thread-safe. Call the other methods on the store's executor.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -28,9 +30,17 @@ io::Task<Result<std::string>> read_peer_body(std::shared_ptr<io::ByteSource> sou
 
 class PeerExchange {
  public:
-  PeerExchange(const StorePorts& ports, const StoreOptions& options, io::TaskScope& scope, View& view, Reader& reader,
-               Writer& writer)
-      : ports_(ports), options_(options), scope_(scope), view_(view), reader_(reader), writer_(writer) {}
+  PeerExchange(const StorePorts& ports, const StoreOptions& options, io::TaskScope& scope, Health& health, View& view,
+               Reader& reader, Writer& writer)
+      : ports_(ports),
+        options_(options),
+        scope_(scope),
+        health_(health),
+        view_(view),
+        reader_(reader),
+        writer_(writer) {}
+
+  std::function<void()> on_suspicion;  // A peer cannot read an entry that this node has applied.
 
   void set_peers(Peers peers);
 
@@ -42,12 +52,19 @@ class PeerExchange {
   // Sends the entries after `entry` to all peers in the background.
   void announce(std::uint64_t entry);
 
+  // Asks the given or the current peers for their positions, applies the entries that they return, and makes the reader
+  // expect the rest. Returns how many have answered. Reports damage if one of them has another history.
+  io::Task<Result<std::size_t>> compare_positions(std::shared_ptr<const Peers> group = nullptr);
+
   // Serves a request and returns the body of the response.
   io::Task<Result<std::string>> serve(std::string verb, std::string body);
 
  private:
   std::shared_ptr<const Peers> peers();
-  io::Task<Result<std::string>> call(io::NodeId peer, std::string_view verb, std::string body);
+  io::Task<Result<std::string>> call(std::shared_ptr<const Peers> group, io::NodeId peer, std::string_view verb,
+                                     std::string body);
+  io::Task<Result<void>> compare_position(std::shared_ptr<const Peers> group, io::NodeId peer, std::size_t& answers);
+  Result<std::string> serve_position(std::string_view body);
   io::Task<void> send_entries(io::NodeId peer);
   std::string encode_entries_after(std::uint64_t entry) const;
   io::Task<Result<void>> receive_entries(std::string body);
@@ -55,6 +72,7 @@ class PeerExchange {
   const StorePorts& ports_;
   const StoreOptions& options_;
   io::TaskScope& scope_;
+  Health& health_;
   View& view_;
   Reader& reader_;
   Writer& writer_;

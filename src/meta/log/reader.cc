@@ -11,6 +11,8 @@ constexpr int expiry_checks_per_deadline = 10;
 constexpr int long_read_in_timeouts = 10;  // By default longer than a fetch of credentials may take.
 constexpr std::uint64_t min_samples = 4;   // With these, a push on a quiet log stays within its budget of requests.
 constexpr std::uint64_t max_samples = 256;
+constexpr std::size_t max_suspects = 16;
+constexpr std::uint64_t max_look_ahead = 2000;  // In slots. Twice the usual distance between two checkpoints.
 
 // Returns the distance between the entries that are read again, out of `count` new ones.
 std::uint64_t sample_distance(std::uint64_t count) {
@@ -34,16 +36,21 @@ io::Task<void> Reader::round_loop(io::TaskScope& scope) {
     const io::BootTime began = ports_.clock.boot();
     const io::MonotonicTime began_monotonic = ports_.clock.monotonic();
     round_began_.notify();
-    auto done = co_await catch_up();
+    auto done = co_await catch_up(waiting_.size() > 0);
     if (context.cancelled()) break;
     if (!done && done.error().code == ErrorCode::unsupported) done = health_.stop(std::move(done).error());
+    // A table or a bucket that has worked and is now missing will not return by itself, so the view must be saved.
+    if (!done && done.error().code == ErrorCode::invalid && rounds_ > 0) {
+      done = health_.damaged(Damage::loss, done.error().message);
+    }
     if (health_.stopped()) break;
     if (done) {
       backoff.reset();
       health_.succeeded(Health::Access::read);
-      health_.update([began](StoreHealth& health, LogStatus&) {
-        health.passed_once = true;
-        health.last_barrier = began;
+      in_touch_ = began;
+      health_.update([began, sound = !health_.damage()](StoreHealth& health, LogStatus&) {
+        health.passed_once = health.passed_once || sound;
+        if (sound) health.last_barrier = began;
         ++health.barrier_reads;
       });
       waiting_.answer(0, last, BarrierResult{.revision = view_.state().revision, .round = ++rounds_});
@@ -74,6 +81,7 @@ io::Task<void> Reader::verify_loop() {
   while (!health_.stopped()) {
     const auto slept = co_await io::sleep_for(timings_.verify_interval);
     if (!slept) co_return;
+    if (health_.damage()) continue;
     const auto verified = co_await verify();
     if (verified) continue;
     must_verify_ = true;
@@ -94,19 +102,39 @@ io::Task<void> Reader::expire_loop() {
   }
 }
 
-io::Task<Result<void>> Reader::catch_up() {
+io::Task<Result<std::vector<ListedCheckpoint>>> Reader::survey() {
+  const io::BootTime began = ports_.clock.boot();
+  // The list precedes the reads, so the log must reach every entry that a listed checkpoint covers.
+  HANSA_CO_TRY(auto listed, co_await find_checkpoints(ports_.bucket, prefix_));
+  for (const ListedCheckpoint& one : listed) {
+    expect(one.entry);
+    // The trim point in a checkpoint's name may be unpublished, but the one before it existed.
+    const std::uint64_t existed = std::max<std::uint64_t>(one.trim_point, 1) - 1;
+    expected_trim_point_ = std::max(expected_trim_point_, existed);
+    if (existed > client_.trim_point().number) HANSA_CO_CHECK(co_await client_.check_trim_point(existed));
+    if (existed > client_.trim_point().number) HANSA_CO_CHECK(co_await client_.check_trim_point(existed - 1));
+  }
+  in_touch_ = began;
+  co_return listed;
+}
+
+io::Task<Result<void>> Reader::catch_up(bool for_barrier) {
+  if (!in_touch_ || ports_.clock.boot() - *in_touch_ > timings_.lease_ttl) HANSA_CO_CHECK(co_await survey());
   bool has_looked_ahead = false;
   while (true) {
-    if (view_.ready()) expect(view_.entry());
-    if (view_.needs_load() || view_.entry() < client_.trim_point().through) {
+    if (view_.ready()) {
+      expect(view_.entry());
+      served_epoch_ = epoch_of(view_.entry());
+    }
+    if (must_load_ || view_.needs_load() || view_.entry() < client_.trim_point().through) {
       HANSA_CO_CHECK(co_await load());
       must_verify_ = true;
-    } else if (std::exchange(must_verify_, false)) {
+    } else if (!health_.damage() && std::exchange(must_verify_, false)) {
       HANSA_CO_CHECK(co_await verify());
     } else {
-      HANSA_CO_TRY(const bool at_end, co_await advance());
+      HANSA_CO_TRY(const bool at_end, co_await advance(for_barrier));
       if (!at_end) continue;
-      if (view_.ready() || std::exchange(has_looked_ahead, true)) break;
+      if ((view_.ready() && rounds_ > 0) || std::exchange(has_looked_ahead, true)) break;
       HANSA_CO_CHECK(co_await look_ahead());
       if (expected_ <= view_.entry() && !view_.needs_load()) break;
     }
@@ -114,42 +142,108 @@ io::Task<Result<void>> Reader::catch_up() {
   if (view_.state().sealed) {
     co_return health_.stop(make_error(ErrorCode::corrupt,
                                       "a restore of the commit log has not finished; wait for it, "
-                                      "or run `hansa cluster restore` again"));
+                                      "or run `hansa restore --log latest CONFIG` again"));
   }
   expect(view_.entry());
   view_.set_ready();
   co_return Result<void>{};
 }
 
-// Returns true if the view shows every entry before a slot that was empty during this call.
-io::Task<Result<bool>> Reader::advance() {
+bool Reader::saw_end_recently() const {
+  return saw_end_ && ports_.clock.boot() - *saw_end_ < timings_.look_ahead_after;
+}
+
+io::Task<Result<void>> Reader::expect_if_stored(std::uint64_t slot) {
+  HANSA_CO_TRY(const auto item, co_await client_.get({Series::entry, slot}));
+  if (item) expect(slot);
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> Reader::look_past(std::uint64_t slot) {
+  std::vector<io::Task<Result<void>>> reads;
+  reads.push_back(expect_if_stored(slot + 1));
+  reads.push_back(client_.check_trim_point(client_.trim_point().number + 1));
+  return run_all(std::move(reads));
+}
+
+// Returns true if the view shows every entry before a slot that was empty during this call. It looks past that slot at
+// most once per round, because a busy log always has further entries.
+io::Task<Result<bool>> Reader::advance(bool& may_look_past) {
+  const io::BootTime began = ports_.clock.boot();
   const std::uint64_t first = view_.entry() + 1;
   const std::uint64_t expected = std::max(expected_, client_.trim_point().checkpoint.entry);
   HANSA_CO_TRY(Run run, co_await read_run(first));
-  HANSA_CO_CHECK(co_await client_.check_trim_point());
-  if (first <= client_.trim_point().through) co_return false;
   const std::uint64_t next = first + run.items.size();
-  if (run.reached_end && next <= expected) {
-    co_return health_.stop_went_back("entry " + std::to_string(next) + " is missing, although entry " +
-                                     std::to_string(expected) + " has existed");
-  }
-  std::vector<Entry> entries;
+  const bool reached_end = run.reached_end;
+  const bool is_certain = saw_end_recently();
+  const bool looks_past = reached_end && !is_certain && may_look_past;
+  std::vector<io::Task<Result<void>>> checks;
+  checks.push_back(client_.check_trim_point());
+  if (looks_past) checks.push_back(look_past(next));
+  HANSA_CO_CHECK(co_await run_all(std::move(checks)));
+  if (first <= client_.trim_point().through) co_return false;
+  HANSA_CO_TRY(Chain chain, parse_chain(first, std::move(run), expected));
+  HANSA_CO_CHECK(co_await apply(std::move(chain)));
+  if (!reached_end || must_load_ || view_.needs_load() || view_.entry() + 1 < next) co_return false;
+  if (is_certain || looks_past) saw_end(began);
+  if (!looks_past) co_return true;
+  may_look_past = false;
+  co_return expected_ <= view_.entry();
+}
+
+Result<Reader::Chain> Reader::parse_chain(std::uint64_t first, Run run, std::uint64_t expected) const {
+  Chain chain;
+  std::uint64_t number = first;
   for (std::string& item : run.items) {
-    HANSA_CO_TRY(Entry entry, client_.parse_entry(first + entries.size(), std::move(item)));
-    entries.push_back(std::move(entry));
+    auto entry = client_.parse_entry(number, std::move(item));
+    if (!entry && entry.error().code == ErrorCode::unsupported) return std::move(entry).error();
+    if (!entry) {
+      chain.evidence = "entry " + std::to_string(number) + " is damaged";
+      return chain;
+    }
+    if (!chain.entries.empty() && entry->previous_hash != chain.entries.back().position.hash) {
+      chain.entries.pop_back();  // A node may have written it into a gap, and then no node has applied it.
+      chain.kind = Damage::fork;
+      chain.evidence = "entry " + std::to_string(number) + " does not continue the entry before it";
+      return chain;
+    }
+    chain.entries.push_back(*std::move(entry));
+    ++number;
   }
-  auto applied = co_await view_.apply(std::move(entries));
-  if (!applied && applied.error().code == ErrorCode::conflict)
-    co_return health_.stop_went_back(applied.error().message);
+  if (run.reached_end && number <= expected) {
+    chain.evidence =
+        "entry " + std::to_string(number) + " is missing, although entry " + std::to_string(expected) + " has existed";
+  }
+  return chain;
+}
+
+io::Task<Result<void>> Reader::apply(Chain chain) {
+  const std::uint64_t before = view_.entry();
+  const bool has_entries = !chain.entries.empty();
+  auto applied = co_await view_.apply(std::move(chain.entries));
+  if (!applied && applied.error().code == ErrorCode::conflict) {
+    diverged_ = true;
+    co_return health_.damaged(Damage::fork, applied.error().message);
+  }
   HANSA_CO_CHECK(std::move(applied));
-  co_return run.reached_end && !view_.needs_load() && view_.entry() + 1 >= next;
+  if (has_entries && view_.entry() > before) diverged_ = false;
+  if (chain.evidence.empty() || view_.state().sealed) co_return Result<void>{};
+  const TrimPoint& point = client_.trim_point();
+  must_load_ = view_.entry() < point.checkpoint.entry && loaded_trim_point_ != point.number;
+  if (must_load_) co_return Result<void>{};
+  co_return health_.damaged(chain.kind, chain.evidence);
 }
 
 // An empty slot is not the end if an entry follows it. The next advance() tells a gap from entries that are just new.
 io::Task<Result<void>> Reader::look_ahead() {
+  const std::uint64_t end = view_.entry();
+  const auto listed = co_await client_.list_entries(end + 2, end + max_look_ahead);
+  if (listed && !listed->empty()) expect(listed->back());
+  if (listed) co_return Result<void>{};
+  if (listed.error().code != ErrorCode::unsupported) co_return listed.error();
   std::vector<std::uint64_t> numbers;
-  for (std::uint64_t slot = view_.entry() + 2; slot <= view_.entry() + gap_distance; ++slot) {
-    if (slot > looked_ahead_) numbers.push_back(slot);
+  for (std::uint64_t step = 2; step <= max_look_ahead; step += step < gap_distance ? 1 : step / 4) {
+    if (end + step > looked_ahead_) numbers.push_back(end + step);
   }
   const LogClient::Slots slots = co_await client_.get_entries(numbers);
   for (std::size_t i = 0; i < slots.items.size(); ++i) {
@@ -183,10 +277,16 @@ io::Task<Result<Reader::Run>> Reader::read_run(std::uint64_t first) {
 io::Task<Result<void>> Reader::load() {
   HANSA_CO_CHECK(co_await client_.refresh_trim_point());
   const TrimPoint point = client_.trim_point();
-  if (rounds_ > 0 && epoch_of(point.checkpoint.entry) != epoch_of(expected_)) {
+  if (served_epoch_ && epoch_of(point.checkpoint.entry) != *served_epoch_) {
     co_return health_.stop(
         make_error(ErrorCode::corrupt, "the commit log was restored while this node was running; start it again"));
   }
+  if (diverged_ && !view_.needs_load() && epoch_of(point.checkpoint.entry) == epoch_of(view_.entry())) {
+    co_return health_.damaged(Damage::fork, "it has continued without entries that this node has applied");
+  }
+  must_load_ = diverged_ = false;
+  loaded_trim_point_ = point.number;
+  suspects_.clear();
   if (point.number > 0) ports_.log.info("loading a checkpoint of the metadata", {{"path", point.checkpoint.name}});
   auto loaded = co_await view_.load(point.checkpoint);
   if (loaded || loaded.error().code != ErrorCode::corrupt) co_return loaded;
@@ -195,46 +295,59 @@ io::Task<Result<void>> Reader::load() {
   ports_.log.error("failed to load the newest checkpoint; trying the previous one",
                    {{"error", loaded.error().message}});
   // Before the second trim point, no entry has been deleted.
-  if (point.previous.name.empty() && point.through > 0) co_return loaded;
-  co_return co_await view_.load(point.previous);
+  if (!point.previous.name.empty() || point.through == 0) loaded = co_await view_.load(point.previous);
+  if (loaded || loaded.error().code != ErrorCode::corrupt) co_return loaded;
+  co_return health_.damaged(Damage::loss, "no checkpoint can be loaded (" + loaded.error().message + ")");
 }
 
 // The last entry may have been written behind a gap. So this also checks the last entry of the previous call, and a
 // sample of those between.
 io::Task<Result<void>> Reader::verify() {
   if (const auto reason = health_.stopped()) co_return *reason;
-  HANSA_CO_CHECK(co_await verify_trim_points());
+  if (const auto damage = health_.damage()) co_return *damage;
+  const std::uint64_t in_view = view_.state().deleted_trim_point;
+  const std::uint64_t entry = view_.entry();
+  const std::uint64_t listed = expected_trim_point_;
+  HANSA_CO_CHECK(co_await client_.refresh_trim_point());
+  // A view from before a restore may know trim points that were lost, but it is about to be replaced.
+  const std::uint64_t existed = std::max(listed, entry < client_.trim_point().through ? 0 : in_view);
+  if (client_.trim_point().number < existed) HANSA_CO_CHECK(co_await client_.refresh_trim_point(existed - 1));
+  if (const std::uint64_t found = client_.trim_point().number; found < existed) {
+    co_return health_.damaged(Damage::loss, "trim point " + std::to_string(found + 1) + " is missing");
+  }
   const Position current = view_.state().position;
   std::vector<Position> positions = sample_before(current.entry);
   positions.push_back(current);
   if (verified_ != current) positions.insert(positions.begin(), verified_);
   HANSA_CO_CHECK(co_await verify_entries(std::move(positions)));
   verified_ = current;
-  co_return Result<void>{};
+  co_return co_await client_.keep_trim_point();
 }
 
-// A starting node finds the newest trim point only through the first, and would otherwise trust deleted slots.
-io::Task<Result<void>> Reader::verify_trim_points() {
-  const auto lost = [this](std::uint64_t number, const std::string& how) {
-    return health_.stop_went_back("trim point " + std::to_string(number) + " is " + how);
-  };
-  if (const std::uint64_t number = client_.trim_point().number; number > 0) {
-    const std::string known = client_.trim_point_bytes();
-    HANSA_CO_TRY(const auto stored, co_await client_.get({Series::trim, number}));
-    if (stored != known) co_return lost(number, "missing or different");
-  }
-  if (client_.trim_point().number > 1) {
-    HANSA_CO_TRY(const auto first, co_await client_.get({Series::trim, 1}));
-    if (!first) co_return lost(1, "missing");
-  }
-  const std::uint64_t entry = view_.entry();
-  const std::uint64_t in_view = view_.state().deleted_trim_point;
+std::uint64_t Reader::missing_trim_points() const {
+  const std::uint64_t existed = std::max(expected_trim_point_, view_.state().deleted_trim_point);
+  return existed - std::min(existed, client_.trim_point().number);
+}
+
+void Reader::suspect(Position position) {
+  if (suspects_.size() >= max_suspects) return;
+  std::string& hash = suspects_[position.entry];
+  if (!position.hash.empty()) hash = std::move(position.hash);
+}
+
+// The newest checkpoint makes up for a missing entry that it covers. But if the view's last entry is missing, those
+// that followed it may be missing too.
+io::Task<Result<void>> Reader::report(Position wanted, bool is_different) {
   HANSA_CO_CHECK(co_await client_.refresh_trim_point());
-  const TrimPoint& newest = client_.trim_point();
-  // A view from before a restore may know trim points that were lost, but it is about to be replaced.
-  const std::uint64_t expected = std::max(expected_trim_point_, entry < newest.through ? 0 : in_view);
-  if (newest.number < expected) co_return lost(newest.number + 1, "missing");
-  co_return Result<void>{};
+  const TrimPoint& point = client_.trim_point();
+  if (wanted.entry <= point.through) co_return Result<void>{};
+  const bool is_last = wanted == view_.state().position;
+  if (!is_different && wanted.entry + (is_last ? 1 : 0) <= point.checkpoint.entry) co_return Result<void>{};
+  if (is_different && is_last) diverged_ = true;
+  const std::string evidence = "entry " + std::to_string(wanted.entry) + ", which this node has applied, is " +
+                               (is_different ? "different" : "missing or damaged");
+  suspect(std::move(wanted));
+  co_return health_.damaged(is_different ? Damage::fork : Damage::loss, evidence);
 }
 
 // A gap below the newest checkpoint misleads no node. A position has no hash if the view has forgotten it.
@@ -262,11 +375,7 @@ io::Task<Result<void>> Reader::verify_entries(std::vector<Position> positions) {
       const Position& wanted = positions[first + i];
       const auto entry = client_.parse_entry(wanted.entry, std::move(slots.items[i]).value_or(""));
       if (!entry || (!wanted.hash.empty() && entry->position != wanted)) {
-        HANSA_CO_CHECK(co_await client_.refresh_trim_point());
-        if (wanted.entry > client_.trim_point().through) {
-          co_return health_.stop_went_back("entry " + std::to_string(wanted.entry) +
-                                           ", which this node's view has applied, is missing or different");
-        }
+        HANSA_CO_CHECK(co_await report(wanted, entry.has_value()));
       }
       sampled_ = std::max(sampled_, wanted.entry);
     }

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "io/log_rate_limiter.h"
+#include "meta/log/rescuer.h"
 #include "meta/log/start_checks.h"
-#include "meta/log/trimmer.h"
 
 namespace hansa::meta::log {
 namespace {
@@ -19,11 +19,21 @@ class LogStore final : public Store {
       : ports_(ports), options_(std::move(options)), view_(options_, health_, checkpoints_, std::move(replica)) {
     writer_.on_appended = [this](std::uint64_t entry) { peers_.announce(entry); };
     health_.on_stop = [this](const Error& reason) { report_stop(reason); };
+    health_.on_damage = peers_.on_suspicion = [this] { rescuer_.wake(); };
     tasks_.post([this] { tasks_.scope().spawn("start the commit log", start()); });
   }
 
   io::Task<Result<void>> ready() override {
     HANSA_CO_CHECK(co_await started_.wait({}));
+    co_return Result<void>{};
+  }
+
+  io::Task<Result<void>> join(Peers members) override {
+    tasks_.post([this, group = std::make_shared<const Peers>(std::move(members))] {
+      members_ = group;
+      may_join_.notify();
+    });
+    HANSA_CO_CHECK(co_await joined_.wait({}));
     co_return Result<void>{};
   }
 
@@ -47,6 +57,7 @@ class LogStore final : public Store {
     barriers_.fetch_add(1, std::memory_order_relaxed);
     auto passed = co_await reader_.sync();
     if (!passed) co_return to_unavailable(std::move(passed).error());
+    if (const auto damage = health_.damage()) co_return to_unavailable(*damage);
     co_return passed;
   }
 
@@ -74,6 +85,9 @@ class LogStore final : public Store {
     summary.barriers = barriers_.load(std::memory_order_relaxed);
     return summary;
   }
+  std::optional<io::BootTime> inherited_barrier() const override {
+    return options_.start_from_view.transform([](const EarlierBarrier& barrier) { return barrier.began; });
+  }
   LogStatus status() const override { return health_.status(); }
   Result<ViewSums> sums(const sqlite::SumRange& range) override { return view_.sums(range); }
   Result<void> copy_view(const std::string& path) override { return view_.copy_to(path); }
@@ -81,6 +95,7 @@ class LogStore final : public Store {
   void resync(std::string_view reason) override {
     ports_.log.warn("reloading this node's view of the metadata", {{"error", reason}});
     tasks_.post([this] {
+      if (health_.damage()) return;  // The view may be the only copy of some commits.
       view_.invalidate();
       reader_.wake();
     });
@@ -105,6 +120,9 @@ class LogStore final : public Store {
   }
 
   io::Task<Result<std::string>> checkpoint() override {
+    HANSA_CO_CHECK(admit_running());
+    if (!health_.damage()) HANSA_CO_CHECK(admit(Health::Access::write));
+    HANSA_CO_CHECK(co_await tasks_.call<void>([this] { return rescuer_.inspect(); }));
     HANSA_CO_CHECK(co_await barrier());
     co_return co_await tasks_.call<std::string>([this] { return trimmer_.checkpoint(); });
   }
@@ -125,15 +143,21 @@ class LogStore final : public Store {
   }
 
   io::Task<void> close() override {
-    if (phase_.exchange(Phase::closed) == Phase::running) co_await sender_.close_node_lease();
+    if (phase_.exchange(Phase::closed) == Phase::running && progress_ == Progress::joined) {
+      co_await rescuer_.inspect_before_stop();
+      co_await sender_.close_node_lease();
+    }
     co_await tasks_.close();
     sender_.close();
     reader_.close();
     started_.end(stopping_error());
+    joined_.end(stopping_error());
   }
 
  private:
   enum class Phase : std::uint8_t { starting, running, closed };
+  // The steps of the start that are done.
+  enum class Progress : std::uint8_t { none, reading, checked, introduced, sending, joined };
 
   Result<void> admit_running() const {
     if (phase_ == Phase::running) return {};
@@ -141,7 +165,9 @@ class LogStore final : public Store {
   }
   Result<void> admit(Health::Access access) const {
     HANSA_CHECK(admit_running());
-    return health_.admit(access);
+    HANSA_CHECK(health_.admit(access));
+    if (progress_ >= (access == Health::Access::read ? Progress::checked : Progress::sending)) return {};
+    return to_unavailable(make_error(ErrorCode::unavailable, "this node has not reached it since its start"));
   }
 
   io::Task<Result<void>> execute(Operation operation) {
@@ -158,54 +184,85 @@ class LogStore final : public Store {
   void report_stop(const Error& reason) {
     stopped_ = true;
     reader_.wake();
-    if (phase_ != Phase::running) return;
+    may_join_.notify();
+    // Until then, ready() or join() returns the reason.
+    if (phase_ != Phase::running || (progress_ != Progress::joined && !from_view_)) return;
     ports_.log.error("stopped using the commit log", {{"error", reason.message}});
     // The callback may call the store, so it does not run inside one of its parts.
     if (options_.on_stop) tasks_.post([this, reason] { options_.on_stop(reason); });
   }
 
   io::Task<void> start() {
-    io::LogRateLimiter limiter(start_log_interval);
-    Backoff backoff(options_.timings.retry_interval);
-    while (true) {
-      auto joined = co_await try_start();
-      if (const auto reason = health_.stopped()) joined = *reason;
-      if (joined) break;
-      if (is_permanent(joined.error())) co_return started_.end(health_.stop(std::move(joined).error()));
-      if (joined.error().code != ErrorCode::cancelled && limiter.count(ports_.clock.boot())) {
-        ports_.log.warn("waiting for the metadata store",
-                        {{"url", ports_.commit_log.location()}, {"error", joined.error().message}});
-      }
-      const auto slept = co_await io::sleep_for(backoff.next());
-      if (!slept) co_return;
+    const State& state = view_.state();
+    from_view_ = options_.start_from_view && view_.from_disk() && !state.sealed &&
+                 state.revision >= options_.start_from_view->revision;
+    if (from_view_) {
+      view_.set_ready();
+      begin_serving();
     }
+    Result<void> done = co_await start_until(Progress::checked);
+    if (done && options_.joins_later) {
+      begin_serving();
+      io::TaskContext& context = co_await io::current_context();
+      while (!members_ && !context.cancelled() && !health_.stopped()) co_await may_join_.wait(start_log_interval);
+    }
+    if (done) done = co_await start_until(Progress::joined);
     if (phase_ == Phase::closed) co_return;
-    phase_ = Phase::running;
+    if (!done) {
+      started_.end(done.error());
+      co_return joined_.end(done.error());
+    }
     tasks_.scope().spawn("trim the log", trimmer_.run());
+    tasks_.scope().spawn("inspect the log", rescuer_.run());
+    begin_serving();
+    joined_.end(BarrierResult{});
+  }
+
+  void begin_serving() {
+    if (phase_ == Phase::closed) return;
+    phase_ = Phase::running;
     started_.end(BarrierResult{});
   }
 
-  // Continues with the step that failed at the previous call.
-  io::Task<Result<void>> try_start() {
-    if (!reading_) {
+  io::Task<Result<void>> start_until(Progress goal) {
+    io::LogRateLimiter limiter(start_log_interval);
+    Backoff backoff(options_.timings.retry_interval);
+    while (true) {
+      Result<void> done;
+      while (done && progress_ < goal && !health_.damage()) done = co_await take_start_step();
+      if (health_.damage() && !health_.stopped()) done = co_await rescuer_.inspect(view_.from_disk() || from_view_);
+      if (const auto reason = health_.stopped()) co_return *reason;
+      if (done && progress_ >= goal) co_return done;
+      // A node that already serves pulls stays read-only until the log is repaired.
+      if (!done && is_permanent(done.error()) && !(from_view_ && health_.damage())) {
+        co_return health_.stop(std::move(done).error());
+      }
+      if (!done && done.error().code != ErrorCode::cancelled && limiter.count(ports_.clock.boot())) {
+        ports_.log.warn("waiting for the metadata store",
+                        {{"url", ports_.commit_log.location()}, {"error", done.error().message}});
+      }
+      HANSA_CO_CHECK(co_await io::sleep_for(backoff.next()));
+    }
+  }
+
+  io::Task<Result<void>> take_start_step() {
+    const Progress progress = progress_;
+    if (progress == Progress::none) {
       HANSA_CO_CHECK(co_await probe_provider(ports_, options_, client_));
-      // The list precedes the reads, so the log must reach every entry that a listed checkpoint covers.
-      HANSA_CO_TRY(const auto listed, co_await find_checkpoints(ports_.bucket, options_.prefix));
-      if (!listed.empty()) reader_.expect(listed.front().entry);
-      // The trim point in a checkpoint's name may be unpublished, but the one before it existed.
-      for (const auto& one : listed) reader_.expect_trim_point(std::max<std::uint64_t>(one.trim_point, 1) - 1);
-      reading_ = true;
       reader_.start(tasks_.scope());
       tasks_.scope().spawn("append to the log", writer_.run());
-    }
-    if (!sending_) {
+    } else if (progress == Progress::reading) {
       HANSA_CO_CHECK(co_await check_log());
+    } else if (progress == Progress::checked) {
+      if (members_) HANSA_CO_CHECK(co_await peers_.compare_positions(members_));
+    } else if (progress == Progress::introduced) {
       HANSA_CO_CHECK(co_await sender_.open_node_lease());
-      sending_ = true;
       tasks_.scope().spawn("send batches", sender_.run());
+    } else if (client_.trim_point().number == 0 && trimmer_.is_responsible()) {
+      // From its first checkpoint on, the bucket shows that the cluster has a log, wherever that log is stored.
+      HANSA_CO_CHECK(co_await trimmer_.checkpoint());
     }
-    // From its first checkpoint on, the bucket shows that the cluster has a log, wherever that log is stored.
-    if (client_.trim_point().number == 0 && trimmer_.is_responsible()) HANSA_CO_CHECK(co_await trimmer_.checkpoint());
+    progress_ = static_cast<Progress>(std::to_underlying(progress) + 1);
     co_return Result<void>{};
   }
 
@@ -215,7 +272,7 @@ class LogStore final : public Store {
       HANSA_CO_TRY(const bool had_log, co_await has_content(ports_, options_));
       if (had_log) HANSA_CO_CHECK(co_await reader_.sync());  // Another node may have started the log meanwhile.
       if (had_log && view_.entry() == 0) {
-        co_return health_.stop_went_back("it is empty, although the cluster has stored objects");
+        co_return health_.stop(health_.damaged(Damage::loss, "it is empty, although the cluster has stored objects"));
       }
     }
     const std::string& name = client_.trim_point().checkpoint.name;
@@ -229,18 +286,23 @@ class LogStore final : public Store {
   LogClient client_{ports_.commit_log, options_, health_};
   Checkpoints checkpoints_{ports_, options_};
   View view_;
-  Reader reader_{ports_, options_.timings, health_, client_, view_};
-  Writer writer_{ports_, options_, client_, view_, reader_};
-  PeerExchange peers_{ports_, options_, tasks_.scope(), view_, reader_, writer_};
+  Reader reader_{ports_, options_, health_, client_, view_};
+  Writer writer_{ports_, options_, health_, client_, view_, reader_};
+  PeerExchange peers_{ports_, options_, tasks_.scope(), health_, view_, reader_, writer_};
   Sender sender_{ports_, options_, health_, view_, reader_, writer_, peers_};
   Trimmer trimmer_{ports_, options_, health_, client_, checkpoints_, view_, reader_, sender_};
+  Rescuer rescuer_{{ports_, options_.prefix, options_.timings, health_, client_, checkpoints_, view_, reader_, peers_,
+                    sender_, trimmer_}};
 
   BarrierQueue started_;  // The callers of ready().
+  BarrierQueue joined_;   // The callers of join().
+  Wakeup may_join_;
+  std::shared_ptr<const Peers> members_;  // The argument of join().
+  std::atomic<Progress> progress_ = Progress::none;
   std::atomic<Phase> phase_ = Phase::starting;
   std::atomic<bool> stopped_ = false;
   std::atomic<std::uint64_t> barriers_ = 0;
-  bool reading_ = false;  // The steps of try_start() that are done.
-  bool sending_ = false;
+  bool from_view_ = false;  // The store began to serve before it had reached the log.
 };
 
 }  // namespace

@@ -9,6 +9,8 @@
 //   the store obtains a new node lease by itself.
 // - While the log cannot be used, barriers and commits fail with ErrorCode::unavailable, after `fast_fail` immediately.
 //   Snapshots keep working.
+// - A store that finds items of the log missing repairs the log from its view. If that is not safe, it saves the view
+//   in the bucket and behaves as in an outage, and status().damage says why.
 // - health().alarm is "rewound" on every node from a restore (restore.h) until any node calls clear_alarm().
 //
 // Thread safety: as for MetadataStore, but await close() on the store's executor.
@@ -19,6 +21,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +32,7 @@
 #include "io/executor.h"
 #include "io/peer_network.h"
 #include "io/random.h"
+#include "meta/inherited_view.h"
 #include "meta/log/commit_log.h"
 #include "meta/replica/replicated_store.h"
 #include "object_store/object_store.h"
@@ -41,8 +45,9 @@ inline constexpr std::size_t max_cluster_id_bytes = 128;
 
 // The verbs of the peer protocol that Store::handle_peer() serves. Requests and responses have binary bodies of at most
 // max_peer_body_bytes. Their arguments and results are {"sha256":HEX} of the body, so that the signature covers it.
-inline constexpr std::string_view append_verb = "log.append";    // Asks the preferred writer to append a batch.
-inline constexpr std::string_view entries_verb = "log.entries";  // Delivers new entries.
+inline constexpr std::string_view append_verb = "log.append";      // Asks the preferred writer to append a batch.
+inline constexpr std::string_view entries_verb = "log.entries";    // Delivers new entries.
+inline constexpr std::string_view position_verb = "log.position";  // Asks how far a peer's view has come.
 inline constexpr std::size_t max_peer_body_bytes = 2 * MiB;
 
 // All references must outlive the store.
@@ -56,7 +61,7 @@ struct StorePorts {
   io::Executor& executor;  // Runs the store's tasks and callbacks.
 };
 
-// Safety depends on none of these values.
+// Safety depends on none of these values, as long as no item of the log is lost.
 struct Timings {
   // Other nodes end this node's lease when they have seen no batch from it for this long.
   io::Duration lease_ttl = std::chrono::seconds(90);
@@ -65,6 +70,8 @@ struct Timings {
   io::Duration verify_interval = std::chrono::minutes(1);        // How often Store::verify() runs by itself.
   io::Duration retry_interval = std::chrono::milliseconds(250);  // The first delay after a failure. It grows eightfold.
   io::Duration read_timeout = std::chrono::seconds(5);           // For one read of an item.
+  // A node that has not seen the end of the log for this long looks behind an empty slot before it relies on it.
+  io::Duration look_ahead_after = std::chrono::seconds(1);
   // For one create. SeaweedFS delays overlapping writes of a key in steps of 2 s.
   io::Duration write_timeout = std::chrono::seconds(15);
   io::Duration forward_timeout = std::chrono::seconds(3);  // For the preferred writer. The next gets twice as long.
@@ -81,6 +88,12 @@ struct Timings {
   io::Duration retention = std::chrono::hours(1);  // The time between a trim point and the deletion of its entries.
 };
 
+// The last barrier of an earlier process on the same view.
+struct EarlierBarrier {
+  Revision revision = 0;
+  io::BootTime began;
+};
+
 struct StoreOptions {
   std::string cluster_id;
   // The cluster's directory in the bucket, "_hansa/<cluster id>/". Checkpoints are stored under <prefix>checkpoints/.
@@ -93,9 +106,14 @@ struct StoreOptions {
   // function returns true. It exists to look for the cluster's objects in other buckets. Null means true, which is also
   // right for a node that joins: the node that wrote the cluster's descriptor may have crashed before its first entry.
   std::function<io::Task<Result<bool>>()> may_create = nullptr;
-  // Called at most once, after ready() has succeeded, if this node must stop: the log went back, was restored or has a
-  // newer format. The error tells the operator what to do. All later calls of the store fail.
+  // Called at most once, after ready() has succeeded, if this node must stop: the log was restored or has a newer
+  // format. The error tells the operator what to do. All later calls of the store fail.
   std::function<void(const Error&)> on_stop = nullptr;
+  // If true, ready() returns before the store has written anything, and writes fail until join() has succeeded.
+  bool joins_later = false;
+  // Set it if the provider is known to be away. ready() then returns at once if the view's file has at least this
+  // revision, and the store behaves as in an outage until it has checked the view against the log.
+  std::optional<EarlierBarrier> start_from_view = std::nullopt;
   Timings timings;
   std::size_t checkpoint_part_bytes = 8 * MiB;  // The size at which a checkpoint continues in another object.
   std::size_t max_waiting = 2000;               // Further barriers or commits fail with ErrorCode::too_many.
@@ -121,9 +139,10 @@ struct LogStatus {
   std::uint64_t reads = 0;             // Requests of this process to the CommitLog.
   std::uint64_t creates = 0;
   std::uint64_t removes = 0;
+  std::string damage;  // Why this node is read-only although it reaches the log, and what to do. Usually empty.
 };
 
-class Store : public ReplicatedStore {
+class Store : public ReplicatedStore, public InheritedView {
  public:
   // Opens the view's file and starts the store on its executor. Does not wait for the log. The projections must outlive
   // the store.
@@ -134,14 +153,19 @@ class Store : public ReplicatedStore {
   static Result<std::unique_ptr<Store>> open(StorePorts ports, StoreOptions options,
                                              std::vector<sqlite::Projection*> projections);
 
+  // Completes the start of a store with StoreOptions::joins_later, and waits and fails like ready(). Before its first
+  // write, the store asks `members` for their positions, because only they can know of a last entry that was deleted.
+  // The network must stay valid until close() has returned.
+  virtual io::Task<Result<void>> join(Peers members) = 0;
   // May be called at any time. Calls to a network that is being replaced may still be in progress.
   virtual void set_peers(Peers peers) = 0;
-  // Serves append_verb and entries_verb. The caller must have authenticated the peer.
+  // Serves the verbs above. The caller must have authenticated the peer.
   virtual io::Task<Result<io::PeerResponse>> handle_peer(io::PeerRequest request) = 0;
 
-  // Reads some recent entries again, and stops the store if the log went back. Call it before deleting content.
+  // Reads some recent entries again, and fails if the log went back. Call it before deleting content.
   virtual io::Task<Result<void>> verify() = 0;
-  // Writes a checkpoint of all commits that were acknowledged before the call, and returns its name.
+  // Writes a checkpoint of all commits that were acknowledged before the call, and returns its name. It first
+  // repairs the log if that is necessary and safe.
   virtual io::Task<Result<std::string>> checkpoint() = 0;
   // Makes all nodes write `format`, after which versions that lack it cannot start. Fails with ErrorCode::unsupported
   // if this version lacks it, and with precondition if another running node does. A lower format has no effect.

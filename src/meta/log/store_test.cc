@@ -196,6 +196,7 @@ TEST_F(AlteredPeerBodies, BatchIsNotAppended) {
 TEST_F(AlteredPeerBodies, EntryIsNotApplied) {
   route_through([this](io::NodeId, io::PeerRequest request) -> io::Task<Result<io::PeerResponse>> {
     HANSA_CO_TRY(io::PeerResponse response, co_await a.store->handle_peer(request));
+    if (request.verb != append_verb) co_return response;
     HANSA_CO_TRY(const std::string body, co_await io::read_to_end(response.body, max_peer_body_bytes));
     Decoder in(body);
     std::vector<std::string> entries;

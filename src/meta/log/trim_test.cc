@@ -27,7 +27,9 @@ class LogTrimTest : public LogCluster {
     ASSERT_FALSE(bucket.objects.contains(key_of(Series::entry, last + 1)));
   }
   std::vector<std::string> checkpoints() { return a.run(list_checkpoints(bucket, test_prefix)).value(); }
-  Result<RestoreReport> restore_from(const std::string& name) { return c.run(restore(c.ports(), c.options, name)); }
+  Result<RestoreReport> restore_from(const std::string& name) {
+    return c.run(restore(c.ports(), c.options, {.checkpoint = name, .discard_newer = true}));
+  }
   // Lets `a` append entries, of which the provider loses `lost` before the last one is written.
   void make_gap(int before, int lost) {
     for (int i = 0; i < before; ++i) a.put("k", "before the gap");
@@ -52,7 +54,7 @@ class LogTrimTest : public LogCluster {
   }
   void expect_went_back(const Error& error) {
     EXPECT_EQ(error.code, ErrorCode::corrupt);
-    EXPECT_THAT(error.message, HasSubstr("hansa cluster restore"));
+    EXPECT_THAT(error.message, HasSubstr("hansa restore --log latest"));
   }
 };
 
@@ -158,31 +160,6 @@ TEST_F(LogTrimTest, ARestartContinuesFromTheViewAndAResyncReplacesIt) {
   EXPECT_GT(b.store->health().loaded_keys, 0U);
 }
 
-TEST_F(LogTrimTest, ALogThatWentBackStopsRunningAndRestartingNodes) {
-  b.stop();
-  const auto backup = bucket.objects;
-  a.put("k", "2");
-  world.run_for(61s);
-  bucket.objects = backup;
-  a.put("k", "3");  // The node's last entry now exists, behind a gap.
-  world.run_for(61s);
-  expect_went_back(a.stopped.value());
-  EXPECT_FALSE(a.store->snapshot());
-  EXPECT_FALSE(a.run(a.store->commit(put_commit("k", "4"))));
-  bucket.objects = backup;
-  expect_went_back(a.start().error());
-}
-
-TEST_F(LogTrimTest, VerifyNoticesThatAnotherEntryHasTakenTheSlot) {
-  const auto backup = bucket.objects;
-  a.put("k", "lost");
-  bucket.objects = backup;
-  b.put("k", "other");
-  EXPECT_FALSE(a.run(a.store->verify()));
-  world.run_for(1ms);
-  expect_went_back(a.stopped.value());
-}
-
 TEST_F(LogTrimTest, VerifyNoticesAnyGapInAQuietLog) {
   ASSERT_TRUE(a.run(a.store->verify()));
   make_gap(2, 1);
@@ -201,22 +178,6 @@ TEST_F(LogTrimTest, VerifyNoticesALongGapInABusyLogWithFewReads) {
 TEST_F(LogTrimTest, AStartingNodeDoesNotTakeAShortGapForTheEnd) {
   make_gap(0, 15);
   expect_went_back(c.start().error());
-}
-
-TEST_F(LogTrimTest, ANodeDoesNotTakeAGapForTheEndIfAPeerIsBehindIt) {
-  make_gap(0, 1);
-  connect();
-  a.put("k", "announced");
-  world.run_for(100ms);
-  expect_went_back(b.stopped.value());
-}
-
-TEST_F(LogTrimTest, AMissingFirstTrimPointStopsRunningAndRestartingNodes) {
-  trim(a);
-  b.stop();
-  bucket.objects.erase(key_of(Series::trim, 1));
-  EXPECT_THAT(b.start().error().message, HasSubstr("trim point 1 is missing"));
-  EXPECT_FALSE(a.run(a.store->verify()));
 }
 
 TEST_F(LogTrimTest, TheViewShowsThatTrimPointsAreMissing) {

@@ -17,6 +17,8 @@ constexpr int polls_after_failure = 12;
 }  // namespace
 
 bool is_obsolete(const ListedCheckpoint& checkpoint, const TrimPoint& newest, bool alarm) {
+  // Only the Rescuer can tell whether the log has everything that a saved view of this epoch has.
+  if (checkpoint.is_view() && epoch_of(checkpoint.entry) >= epoch_of(newest.checkpoint.entry)) return false;
   if (checkpoint.trim_point > newest.number) return false;  // It may still be published.
   if (checkpoint.name == newest.checkpoint.name || checkpoint.name == newest.previous.name) return false;
   // Until the operator has accepted a restore, another one from an earlier checkpoint remains possible.
@@ -71,23 +73,42 @@ io::Task<Result<std::string>> Trimmer::checkpoint() {
     if (attempt == max_checkpoint_attempts) {
       co_return make_error(ErrorCode::unavailable, "other nodes are writing checkpoints; try again");
     }
-    HANSA_CO_CHECK(co_await write_and_publish());
+    HANSA_CO_CHECK(co_await write_and_publish(false));
   }
   co_return client_.trim_point().checkpoint.name;
 }
 
-io::Task<Result<void>> Trimmer::write_and_publish() {
+io::Task<Result<void>> Trimmer::rescue() {
+  const std::uint64_t wanted = view_.entry();
+  const std::uint64_t before = client_.trim_point().number;
+  HANSA_CO_TRY(const auto permit, co_await writing_.take(max_wait_for_checkpoint));
+  for (int attempt = 0; attempt < max_checkpoint_attempts; ++attempt) {
+    HANSA_CO_CHECK(co_await write_and_publish(true));
+    const TrimPoint& newest = client_.trim_point();
+    if (newest.number > before && newest.checkpoint.entry >= wanted) co_return Result<void>{};
+  }
+  co_return make_error(ErrorCode::unavailable, "other nodes are writing checkpoints; try again");
+}
+
+io::Task<Result<std::string>> Trimmer::save_view() {
+  HANSA_CO_TRY(const auto permit, co_await writing_.take(max_wait_for_checkpoint));
+  HANSA_CO_TRY(const CheckpointSummary written, co_await write_from_copy(0));
+  co_return written.ref.name;
+}
+
+io::Task<Result<void>> Trimmer::write_and_publish(bool is_rescue) {
   const TrimPoint last = client_.trim_point();
   HANSA_CO_TRY(const CheckpointSummary written, co_await write_from_copy(last.number + 1));
   records_ = written.records;
-  if (written.ref.entry <= last.checkpoint.entry) co_return view_loading_error();
-  HANSA_CO_CHECK(co_await reader_.verify());
+  const bool advances = written.ref.entry > last.checkpoint.entry;
+  if (!advances && (!is_rescue || written.ref.entry < last.checkpoint.entry)) co_return view_loading_error();
+  if (!is_rescue) HANSA_CO_CHECK(co_await reader_.verify());
   const TrimPoint next{.number = last.number + 1,
                        .from = last.through,
-                       .through = last.checkpoint.entry,
+                       .through = advances ? last.checkpoint.entry : last.through,
                        .written_at = ports_.clock.wall(),
                        .checkpoint = written.ref,
-                       .previous = last.checkpoint};
+                       .previous = advances ? last.checkpoint : last.previous};
   const auto bytes = io::share_bytes(encode_trim_point(options_.cluster_id, written.state.format, next));
   HANSA_CO_TRY(const bool published, co_await client_.create_and_confirm({Series::trim, next.number}, bytes));
   if (published) {
@@ -99,7 +120,7 @@ io::Task<Result<void>> Trimmer::write_and_publish() {
 
 // The upload reads a copy of the view, because one long read transaction would let the write-ahead log grow (T7).
 io::Task<Result<CheckpointSummary>> Trimmer::write_from_copy(std::uint64_t trim_point) {
-  if (!view_.ready()) co_return view_loading_error();
+  if (view_.needs_load()) co_return view_loading_error();
   sqlite::DatabaseOptions file = options_.view;
   file.path += ".checkpoint";
   std::unique_ptr<sqlite::Replica> copy;
@@ -113,7 +134,7 @@ io::Task<Result<CheckpointSummary>> Trimmer::write_from_copy(std::uint64_t trim_
   };
   auto state = co_await io::blocking(io::Pool::maintenance, std::move(make_copy));
   Result<CheckpointSummary> written = state ? view_loading_error() : state.error();
-  if (state && view_.ready()) written = co_await checkpoints_.write(*copy, *std::move(state), trim_point);
+  if (state && !view_.needs_load()) written = co_await checkpoints_.write(*copy, *std::move(state), trim_point);
   auto remove_copy = [&] {
     copy.reset();
     sqlite::Replica::remove_files(ports_.disk, file.path);
@@ -137,6 +158,31 @@ io::Task<Result<void>> Trimmer::remove_obsolete_checkpoints() {
   co_return Result<void>{};
 }
 
+// A missing trim point is replaced by one that releases the entries between its neighbours, but no sooner than its
+// successor does. If a neighbour is missing too, those entries stay in the log unused.
+io::Task<Result<void>> Trimmer::read_next_to_delete(std::uint64_t number) {
+  TrimPoint point;
+  HANSA_CO_TRY(const auto item, co_await client_.get({Series::trim, number}));
+  if (auto stored = client_.parse_trim_point(number, item.value_or(""))) {
+    point = *std::move(stored);
+  } else if (number == client_.trim_point().number) {
+    point = client_.trim_point();
+  } else {
+    HANSA_CO_TRY(const auto earlier, co_await client_.get({Series::trim, number - 1}));
+    HANSA_CO_TRY(const auto later, co_await client_.get({Series::trim, number + 1}));
+    const auto before = client_.parse_trim_point(number - 1, earlier.value_or(""));
+    const auto after = client_.parse_trim_point(number + 1, later.value_or(""));
+    if (before && after && epoch_of(before->through) == epoch_of(after->from)) {
+      point.from = before->through;
+      point.through = after->from;
+      point.written_at = after->written_at;
+    }
+    point.number = number;
+  }
+  next_to_delete_ = {.point = std::move(point), .since = ports_.clock.monotonic()};
+  co_return Result<void>{};
+}
+
 // Deletes the entries of every trim point that is older than the retention time, unless a checkpoint becomes due first.
 io::Task<Result<void>> Trimmer::delete_entries() {
   do {
@@ -144,12 +190,7 @@ io::Task<Result<void>> Trimmer::delete_entries() {
     const std::uint64_t number =
         std::max({deleted_trim_point_, view_.state().deleted_trim_point, std::uint64_t{1}}) + 1;
     if (number > client_.trim_point().number) break;
-    if (next_to_delete_.point.number != number) {
-      HANSA_CO_TRY(const auto item, co_await client_.get({Series::trim, number}));
-      if (!item) co_return health_.stop_went_back("trim point " + std::to_string(number) + " is missing");
-      HANSA_CO_TRY(next_to_delete_.point, client_.parse_trim_point(number, *item));
-      next_to_delete_.since = ports_.clock.monotonic();
-    }
+    if (next_to_delete_.point.number != number) HANSA_CO_CHECK(co_await read_next_to_delete(number));
     if (!is_older(next_to_delete_, options_.timings.retention)) break;
     for (std::uint64_t entry = next_to_delete_.point.from; entry < next_to_delete_.point.through;) {
       std::vector<io::Task<Result<void>>> removals;

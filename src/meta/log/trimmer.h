@@ -33,6 +33,11 @@ class Trimmer {
   bool is_responsible() const;
   // Returns the name of a published checkpoint that covers the view's current position.
   io::Task<Result<std::string>> checkpoint();
+  // Publishes a checkpoint although the log lacks items, and even if the newest one has the same position. The caller
+  // must have established that the view is complete.
+  io::Task<Result<void>> rescue();
+  // Uploads the view without publishing it, and returns its name.
+  io::Task<Result<std::string>> save_view();
 
  private:
   // A trim point and the time since which this process knows it. Its age is measured on both clocks, because the wall
@@ -44,10 +49,11 @@ class Trimmer {
   bool is_older(const Observed& observed, io::Duration age) const;
   bool is_checkpoint_due();
   io::Task<Result<void>> work();
-  io::Task<Result<void>> write_and_publish();
+  io::Task<Result<void>> write_and_publish(bool is_rescue);
   io::Task<Result<CheckpointSummary>> write_from_copy(std::uint64_t trim_point);
   io::Task<Result<void>> remove_obsolete_checkpoints();
   io::Task<Result<void>> delete_entries();
+  io::Task<Result<void>> read_next_to_delete(std::uint64_t number);
 
   const StorePorts& ports_;
   const StoreOptions& options_;

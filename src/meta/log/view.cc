@@ -30,6 +30,7 @@ View::View(const StoreOptions& options, Health& health, Checkpoints& checkpoints
   if (state && state->revision == stored.revision) {
     state_ = *std::move(state);
     content_epoch_ = epoch_of(entry());
+    from_disk_ = true;
   } else {
     needs_load_ = must_discard_ = true;
   }
@@ -108,7 +109,7 @@ io::Task<Result<void>> View::apply(std::vector<Entry> entries) {
   if (state_.sealed && ready_) {
     co_return health_.stop(make_error(ErrorCode::corrupt,
                                       "the commit log is being restored; start this node again "
-                                      "when `hansa cluster restore` has finished"));
+                                      "when `hansa restore --log` has finished"));
   }
   co_return Result<void>{};
 }
@@ -128,6 +129,7 @@ io::Task<Result<void>> View::load(CheckpointRef checkpoint) {
   HANSA_CO_TRY(const auto permit, co_await writing_.take(max_wait_for_view));
   if (ready_) health_.update([](StoreHealth& health, LogStatus&) { ++health.resyncs; });
   needs_load_ = true;
+  from_disk_ = false;
   suspend_reads();
   recent_.clear();
   recent_bytes_ = 0;

@@ -43,6 +43,8 @@ class View {
   std::uint64_t entry() const { return state_.position.entry; }
   bool ready() const { return ready_; }
   bool needs_load() const { return needs_load_; }
+  // Returns true if the content stems from an earlier process, so that it may include entries that the log has lost.
+  bool from_disk() const { return from_disk_; }
   // Returns the recently applied entries after `entry`. The oldest may be missing.
   std::vector<Entry> recent_entries(std::uint64_t entry) const;
 
@@ -73,6 +75,7 @@ class View {
   std::uint64_t content_epoch_ = 0;  // Of the records in the file, including those of an unfinished load.
   bool needs_load_ = false;
   bool must_discard_ = false;
+  bool from_disk_ = false;
   std::atomic<bool> ready_ = false;
   std::atomic<std::uint64_t> suspensions_ = 0;
 };

@@ -15,8 +15,9 @@ namespace hansa::meta::log {
 
 class Writer {
  public:
-  Writer(const StorePorts& ports, const StoreOptions& options, LogClient& client, View& view, Reader& reader)
-      : ports_(ports), options_(options), client_(client), view_(view), reader_(reader) {}
+  Writer(const StorePorts& ports, const StoreOptions& options, Health& health, LogClient& client, View& view,
+         Reader& reader)
+      : ports_(ports), options_(options), health_(health), client_(client), view_(view), reader_(reader) {}
 
   // Called with the view's last entry from before an append.
   std::function<void(std::uint64_t entry)> on_appended;
@@ -35,10 +36,12 @@ class Writer {
   std::vector<Queued> take_group();
   io::Task<Result<void>> write(const std::vector<Queued>& group);
   io::Task<Result<void>> create_and_apply(Entry entry);
+  io::Task<Result<void>> check_successor(Entry entry);
   io::Task<void> yield_to_other_writers();
 
   const StorePorts& ports_;
   const StoreOptions& options_;
+  Health& health_;
   LogClient& client_;
   View& view_;
   Reader& reader_;
@@ -46,6 +49,9 @@ class Writer {
   Wakeup wakeup_;
   io::MonotonicTime last_append_ended_;
   io::Duration last_append_took_{};
+  // The slot after which the writer last found no entry, and when that read began.
+  std::uint64_t checked_slot_ = 0;
+  io::BootTime checked_;
   int streak_ = 0;  // The number of appends that followed each other closely.
 };
 

@@ -11,6 +11,13 @@
 #include "registry/plane/shared_bucket.h"
 
 namespace hansa::node {
+namespace {
+
+constexpr io::Duration late_join_retry_delay = std::chrono::seconds(2);
+constexpr io::Duration log_recovery_poll = std::chrono::milliseconds(100);
+constexpr int max_log_recovery_polls = 50;  // Outlasts the longest pause between two attempts of the log.
+
+}  // namespace
 
 void BucketNode::set_activity(std::string activity) const {
   if (bucket_options().on_activity) bucket_options().on_activity(std::move(activity));
@@ -36,6 +43,7 @@ Result<void> BucketNode::open_store() {
   options.prefix = cluster_prefix(cluster_id());
   options.view.path = options_.root + "/view.db";
   options.own_thread = options_.own_metadata_thread;
+  options.joins_later = true;
   options.may_create = [this]() -> io::Task<Result<bool>> {
     HANSA_CO_TRY(const bool used, co_await has_content(ports_, cluster_id()));
     co_return !used;
@@ -56,14 +64,12 @@ Result<void> BucketNode::open_store() {
 // Finds or creates the catalog, and derives the secret from it.
 io::Task<Result<void>> BucketNode::open_cluster() {
   const BucketOptions& bucket = bucket_options();
+  HANSA_CO_TRY(const bool exists, has_cluster_record(*catalog_));
+  if (!exists || !bucket.member) HANSA_CO_CHECK(co_await join_log());
   HANSA_CO_TRY(const auto cluster, co_await open_cluster_record(ports_, *catalog_, cluster_id(),
                                                                 maintenance::tick_length(maintenance_options())));
   secret_ = cluster_secret(cluster, bucket.secret_file);
   if (!bucket.member) co_return Result<void>{};
-  // A new log begins with the first format. The record protects the registry even if this copy cannot be made now.
-  if (const auto copied = co_await copy_format_to_log(); !copied) {
-    ports_.log.warn("could not raise the format of the commit log", {{"error", copied.error().message}});
-  }
   if (bucket.on_secret) bucket.on_secret(secret_);
   catalog::NodeRecord record = node_record();
   record.boot = bucket.node;
@@ -78,6 +84,51 @@ io::Task<Result<void>> BucketNode::open_cluster() {
   co_return Result<void>{};
 }
 
+io::Task<Result<void>> BucketNode::join_log() {
+  if (log_store_ == nullptr) co_return Result<void>{};
+  HANSA_CO_CHECK(co_await log_store_->join(group_ ? group_->known_members() : meta::log::Peers{}));
+  if (!group_) co_return Result<void>{};
+  // A new log begins with the first format. The record protects the registry even if this copy cannot be made now.
+  if (const auto copied = co_await copy_format_to_log(); !copied) {
+    ports_.log.warn("could not raise the format of the commit log", {{"error", copied.error().message}});
+  }
+  co_return Result<void>{};
+}
+
+io::Task<Result<void>> BucketNode::join_cluster() {
+  group_->serve(*registry_, peer_verbs());
+  if (bucket_options().log.start_from_view) {
+    scope_.spawn("join after the outage", join_after_outage());
+  } else {
+    HANSA_CO_CHECK(co_await join_log());
+    HANSA_CO_CHECK(co_await group_->register_node(scope_));
+  }
+  group_->run(scope_);
+  co_return Result<void>{};
+}
+
+io::Task<void> BucketNode::join_after_outage() {
+  while (true) {
+    auto joined = co_await join_log();
+    if (joined) joined = co_await group_->register_node(scope_);
+    if (joined) co_return ports_.log.info("joined the cluster after the outage; accepting writes");
+    if (joined.error().code == ErrorCode::cancelled) co_return;
+    ports_.log.warn("failed to register this node; retrying", {{"error", joined.error().message}});
+    const auto slept = co_await io::sleep_for(late_join_retry_delay);
+    if (!slept) co_return;
+  }
+}
+
+// The log refuses commits until its own next attempt, so an upload that notices the end of an outage first would fail.
+io::Task<void> BucketNode::await_writable_log() {
+  for (int poll = 0; log_store_ != nullptr && poll < max_log_recovery_polls; ++poll) {
+    const auto admitted = co_await log_store_->lease({});  // Costs no request.
+    if (admitted) co_return;
+    const auto slept = co_await io::sleep_for(log_recovery_poll);
+    if (!slept) co_return;
+  }
+}
+
 io::Task<void> BucketNode::open_storage() {
   bucket::StorageOptions options = bucket_options().storage;
   options.cluster_id = cluster_id();
@@ -90,6 +141,9 @@ io::Task<void> BucketNode::open_storage() {
                              .stores = ports_.stores,
                              .current_tick = [catalog = catalog_.get()] { return catalog->newest_tick(); },
                              .on_damage = bucket::damage_handler(*catalog_)};
+  for (auto& [name, store] : ports.stores) {
+    store = &upload_stores_.emplace_back(*store, ports_.clock, ports_.random, [this] { return await_writable_log(); });
+  }
   storage_ = std::make_unique<bucket::Storage>(std::move(ports), std::move(options));
   co_await storage_->start(scope_);
   std::map<std::string, registry::BucketStoreOptions> stores;
@@ -135,7 +189,7 @@ io::Task<Result<void>> BucketNode::open() {
   open_registry(bucket_options().node, bucket_options().node, std::move(cluster));
   start_mirror();
   set_activity("registering with the cluster");
-  if (group_) HANSA_CO_CHECK(co_await group_->join(*registry_, peer_verbs(), scope_));
+  if (group_) HANSA_CO_CHECK(co_await join_cluster());
   read_leases_->start();
   HANSA_CO_CHECK(check_no_restore());  // A restore may have begun before this node registered.
   HANSA_CO_CHECK(co_await adoption::adopt_at_start(adoption_ports()));

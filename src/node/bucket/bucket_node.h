@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "adoption/adoption.h"
 #include "bucket/storage.h"
 #include "node/bucket/peer_group.h"
+#include "node/bucket/retrying_store.h"
 #include "node/node_base.h"
 
 namespace hansa::node {
@@ -42,6 +44,10 @@ class BucketNode final : public NodeBase {
   void set_activity(std::string activity) const;
   Result<void> open_store();
   io::Task<Result<void>> open_cluster();
+  io::Task<Result<void>> join_log();
+  io::Task<Result<void>> join_cluster();
+  io::Task<void> join_after_outage();
+  io::Task<void> await_writable_log();
   io::Task<void> open_storage();
   adoption::Ports adoption_ports();
   void create_maintenance();
@@ -64,6 +70,7 @@ class BucketNode final : public NodeBase {
   meta::etcd::Store* etcd_store_ = nullptr;
   std::string secret_;
   std::unique_ptr<PeerGroup> group_;  // Null unless BucketOptions::member is set.
+  std::deque<RetryingStore> upload_stores_;
   std::unique_ptr<bucket::Storage> storage_;
 };
 

@@ -45,6 +45,9 @@ void BucketNode::describe_metadata(cluster::StatusInput& input) const {
                  {"checkpoint", log.checkpoint},
                  {"format", log.format},
                  {"common_format", log.common_format}});
+    if (!log.damage.empty()) input.also_degraded.push_back("this node is read-only, because " + log.damage);
+    const std::string hazard = bucket_options().log_hazard ? bucket_options().log_hazard() : "";
+    if (!hazard.empty()) input.also_degraded.push_back(hazard);
   } else {
     json.update({{"kind", "etcd"},
                  {"version", health.version},

@@ -38,6 +38,12 @@ Result<std::optional<catalog::BucketClusterRecord>> read_cluster_record(catalog:
 
 }  // namespace
 
+Result<bool> has_cluster_record(catalog::Catalog& catalog) {
+  HANSA_TRY(auto view, catalog.snapshot());
+  HANSA_TRY(const auto stored, view.get(catalog::bucket_cluster_key));
+  return stored != nullptr;
+}
+
 io::Task<Result<bool>> has_content(const Ports& ports, std::string cluster) {
   for (const auto& [name, store] : ports.stores) {
     HANSA_CO_TRY(const bool found, co_await has_objects(*store, bucket::objects_prefix(cluster)));
@@ -67,10 +73,13 @@ io::Task<Result<catalog::BucketClusterRecord>> open_cluster_record(const Ports& 
   HANSA_CO_CHECK(co_await catalog.barrier());
   HANSA_CO_TRY(record, read_cluster_record(catalog, id));
   if (record) co_return *std::move(record);
-  co_return make_error(ErrorCode::corrupt,
-                       "the metadata store is empty, but the bucket has content under " + bucket::objects_prefix(id) +
-                           ", which a new registry would delete. Correct cluster.metadata.etcd, or restore the "
-                           "metadata from a backup");
+  const std::string advice = ports.commit_log == nullptr
+                                 ? "Correct cluster.metadata.etcd, or restore the metadata from a backup"
+                                 : "The commit log was restored to a state from before the first push; restore a "
+                                   "backup into another rootdirectory";
+  co_return make_error(ErrorCode::corrupt, "the metadata store is empty, but the bucket has content under " +
+                                               bucket::objects_prefix(id) + ", which a new registry would delete. " +
+                                               advice);
 }
 
 std::string cluster_secret(const catalog::BucketClusterRecord& record, const std::string& secret_file) {

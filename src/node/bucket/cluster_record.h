@@ -9,6 +9,9 @@
 
 namespace hansa::node {
 
+// Returns true if the view shows that the cluster has been bootstrapped.
+Result<bool> has_cluster_record(catalog::Catalog& catalog);
+
 // Returns true if any store has content of the cluster.
 io::Task<Result<bool>> has_content(const Ports& ports, std::string cluster);
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/json_fields.h"
+#include "io/scope.h"
 #include "io/wait.h"
 
 namespace hansa::node {
@@ -18,6 +19,9 @@ constexpr std::size_t max_descriptor_bytes = 64 * KiB;
 constexpr std::size_t max_cluster_id_length = 64;
 constexpr std::size_t access_probe_id_bytes = 8;
 constexpr std::size_t max_listed_markers = 256;
+// All races run at once, because SeaweedFS answers each loser 2 s late, and each further one another 2 s later.
+constexpr std::size_t create_races = 20;
+constexpr std::size_t writers_per_race = 2;
 constexpr std::string_view hansa_directory = "_hansa/";
 
 std::string encode_descriptor(const Descriptor& descriptor) {
@@ -92,6 +96,23 @@ io::Task<Result<bool>> has_conditional_writes(object_store::ObjectStore& store, 
   if (created || created.error().code == ErrorCode::unsupported) co_return false;
   if (created.error().code == ErrorCode::exists) co_return true;
   co_return created.error();
+}
+
+struct CreateRace {
+  std::string key;
+  std::size_t winners = 0;
+  Result<void> failure;
+};
+
+io::Task<void> enter_race(object_store::ObjectStore& store, CreateRace& race, std::size_t writer) {
+  auto created = co_await store.create(race.key, io::share_bytes("writer " + std::to_string(writer) + "\n"));
+  if (created) ++race.winners;
+  if (!created && created.error().code != ErrorCode::exists) race.failure = std::move(created);
+}
+
+io::Task<void> end_race(object_store::ObjectStore& store, CreateRace& race) {
+  auto removed = co_await store.remove(race.key);
+  if (!removed) race.failure = std::move(removed);
 }
 
 // A route is "/NAME". The prefix keeps a route named "/default" apart from the default store.
@@ -177,6 +198,34 @@ io::Task<Result<std::optional<Descriptor>>> read_descriptor(object_store::Object
                                                " there, or use another rootdirectory for a new registry");
 }
 
+io::Task<Result<void>> check_atomic_creates(object_store::ObjectStore& store, std::string nonce) {
+  std::vector<CreateRace> races(create_races);
+  io::Executor& executor = (co_await io::current_context()).executor();
+  io::TaskScope writes(executor);
+  for (std::size_t i = 0; i < races.size(); ++i) {
+    races[i].key = probe_key(nonce + "-race-" + std::to_string(i));
+    for (std::size_t writer = 0; writer < writers_per_race; ++writer) {
+      writes.spawn("race a create", enter_race(store, races[i], writer));
+    }
+  }
+  co_await writes.join();
+  io::TaskScope removals(executor);
+  for (CreateRace& race : races) removals.spawn("remove a probe", end_race(store, race));
+  co_await removals.join();
+  const auto lost = std::ranges::count_if(races, [](const CreateRace& race) { return race.winners > 1; });
+  if (lost > 0) {
+    co_return make_error(ErrorCode::unsupported, Subject::config,
+                         "the create-only write of " + store.location("") + " is not atomic: in " +
+                             std::to_string(lost) + " of " + std::to_string(races.size()) +
+                             " races it accepted both writes of one key, so a commit log there can lose "
+                             "acknowledged pushes");
+  }
+  // A few throttled requests leave enough races to judge by.
+  const auto has_failed = [](const CreateRace& race) { return !race.failure; };
+  if (std::cmp_less_equal(std::ranges::count_if(races, has_failed), races.size() / 2)) co_return Result<void>{};
+  co_return std::ranges::find_if(races, has_failed)->failure;
+}
+
 io::Task<Result<Descriptor>> create_descriptor(object_store::ObjectStore& store, Descriptor proposed) {
   const std::string key(descriptor_key);
   const io::SharedBytes text = io::share_bytes(encode_descriptor(proposed));
@@ -187,6 +236,14 @@ io::Task<Result<Descriptor>> create_descriptor(object_store::ObjectStore& store,
                          store.location("") +
                              " has no create-only writes, which a commit log needs; keep the metadata in DynamoDB "
                              "(storage.cacheDriver) or etcd (cluster.metadata.etcd) instead");
+  }
+  if (proposed.metadata.kind == "bucket") {
+    auto atomic = co_await check_atomic_creates(store, proposed.cluster);
+    if (!atomic && atomic.error().code == ErrorCode::unsupported) {
+      atomic.error().message +=
+          "; upgrade the store, or keep the metadata in DynamoDB (storage.cacheDriver) or etcd (cluster.metadata.etcd)";
+    }
+    HANSA_CO_CHECK(std::move(atomic));
   }
   if (conditional) {
     const auto created = co_await store.create(key, text);

@@ -53,8 +53,12 @@ io::Task<Result<void>> probe_access(object_store::ObjectStore& store, std::strin
 io::Task<Result<std::optional<Descriptor>>> read_descriptor(object_store::ObjectStore& store,
                                                             MetadataLocation configured);
 
+// Races pairs of create-only writes, and fails with ErrorCode::unsupported if both writes of a pair succeed. Success is
+// no proof, but stores that check and write in two steps lose most of these races. `nonce` makes the keys unique.
+io::Task<Result<void>> check_atomic_creates(object_store::ObjectStore& store, std::string nonce);
+
 // Writes `proposed` unless another node is faster, and returns the descriptor in effect. Fails as read_descriptor()
-// does, and with ErrorCode::unsupported if the metadata is to be in a bucket that has no conditional writes.
+// does, and with ErrorCode::unsupported if the metadata is to be in a bucket without atomic conditional writes.
 io::Task<Result<Descriptor>> create_descriptor(object_store::ObjectStore& store, Descriptor proposed);
 
 // Checks that `stores`, by name, are those of the cluster, and records new ones. Fails with ErrorCode::invalid if one

@@ -85,7 +85,7 @@ void PeerGroup::serve(registry::RegistryService& registry, cluster::PeerDispatch
   heartbeats_.serve(*dispatch, members_->self().value());
   exchange_.serve(*dispatch);
   if (meta::log::Store* store = parts_.log_store) {
-    for (const std::string_view verb : {meta::log::append_verb, meta::log::entries_verb}) {
+    for (const std::string_view verb : {meta::log::append_verb, meta::log::entries_verb, meta::log::position_verb}) {
       dispatch->on(std::string(verb),
                    [store](io::NodeId, io::PeerRequest request) { return store->handle_peer(std::move(request)); });
     }
@@ -95,20 +95,30 @@ void PeerGroup::serve(registry::RegistryService& registry, cluster::PeerDispatch
   });
 }
 
-io::Task<Result<void>> PeerGroup::join(registry::RegistryService& registry, cluster::PeerDispatch verbs,
-                                       io::TaskScope& scope) {
-  serve(registry, std::move(verbs));
+meta::log::Peers PeerGroup::known_members() const {
+  std::vector<io::NodeId> ids;
+  for (const auto& member : members_->members()) {
+    // A member with this node's address is an earlier run of it.
+    if (member.record.addresses.peer != parts_.options.cluster->peer) ids.push_back(member.id);
+  }
+  return {.network = parts_.ports.peers, .self = members_->self(), .ranked = [ids] { return ids; }};
+}
+
+io::Task<Result<void>> PeerGroup::register_node(io::TaskScope& scope) {
   HANSA_CO_CHECK(co_await member_.start());
+  member_.run(scope);
+  scope.spawn("compare views", exchange_.compare_loop());
+  co_return Result<void>{};
+}
+
+void PeerGroup::run(io::TaskScope& scope) {
   if (parts_.log_store != nullptr) {
     parts_.log_store->set_peers(
         {.network = parts_.ports.peers, .self = members_->self(), .ranked = [this] { return ranked_writers(); }});
   }
   heartbeats_.run(scope);
   watch_.run(scope);
-  member_.run(scope);
   if (traffic_) traffic_->run(scope);
-  scope.spawn("compare views", exchange_.compare_loop());
-  co_return Result<void>{};
 }
 
 void PeerGroup::stop_serving() {

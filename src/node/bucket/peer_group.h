@@ -2,7 +2,7 @@
 // peer verbs, the choice of the commit log's writer and the comparison of views. The node calls its methods in this
 // order:
 //
-//   open() -> join() ... stop_serving() -> close the scope -> destroy it
+//   open() -> serve() -> register_node() and run(), in any order ... stop_serving() -> close the scope -> destroy it
 //
 // Thread safety: use it on the node's executor. The const methods, begin_shutdown() and forget() may be called from
 // any executor.
@@ -43,8 +43,12 @@ class PeerGroup {
   registry::ClusterDependencies registry_parts() const {
     return {.peers = *parts_.ports.peers, .members = *members_, .heartbeats = heartbeats_};
   }
-  // Serves the peer verbs, registers the node and starts the background tasks in `scope`.
-  io::Task<Result<void>> join(registry::RegistryService& registry, cluster::PeerDispatch verbs, io::TaskScope& scope);
+  void serve(registry::RegistryService& registry, cluster::PeerDispatch verbs);  // Serves the peer verbs.
+  // Returns the members that the view names, whether they respond or not, for meta::log::Store::join().
+  meta::log::Peers known_members() const;
+  // Registers the node, and keeps it registered with tasks in `scope`. It can be repeated after an error.
+  io::Task<Result<void>> register_node(io::TaskScope& scope);
+  void run(io::TaskScope& scope);  // Starts the heartbeats and the other background tasks.
   // See Node::begin_shutdown().
   void begin_shutdown() { heartbeats_.begin_shutdown(); }
   // Refuses further peer requests, and lets the commit log write without peers.
@@ -67,7 +71,6 @@ class PeerGroup {
  private:
   class RunningRequests;
   PeerGroup(Parts parts, std::unique_ptr<cluster::Members> members, catalog::NodeRecord record);
-  void serve(registry::RegistryService& registry, cluster::PeerDispatch verbs);
   cluster::MemberLoad sample_load() const;
   std::vector<io::NodeId> ranked_writers() const;
   std::optional<std::string> address_of(const io::NodeId& id) const;

@@ -86,7 +86,9 @@ cloud::Query upload_list_markers(std::string_view token) {
 
 Result<std::string> parse_upload_id(std::string_view xml) {
   pugi::xml_document document;
-  HANSA_TRY(const auto result, load_root(document, xml, "InitiateMultipartUploadResult"));
+  // The name of the root element varies: rclone omits the "Result" of InitiateMultipartUploadResult.
+  const pugi::xml_node result =
+      document.load_buffer(xml.data(), xml.size()) ? document.document_element() : pugi::xml_node();
   if (has_text(result, "UploadId", "")) return malformed("it has no upload id");
   return std::string(result.child_value("UploadId"));
 }

@@ -1,5 +1,6 @@
 #include "object_store/s3/s3_store.h"
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -138,8 +139,20 @@ class S3Store final : public ObjectStore {
     constexpr const char* action = "list the uploads to";
     cloud::Query query = upload_list_markers(token);
     query.emplace_back("uploads", "");
-    HANSA_CO_TRY(const auto response, named(action, prefix, co_await call(list_request(prefix, std::move(query)))));
-    co_return named(action, prefix, parsed(parse_upload_list(response.body, settings_.root)));
+    const bool lists_all = is_minio_;
+    aws::Request request = list_request(prefix, std::move(query));
+    if (lists_all) std::erase_if(request.query, [](const auto& field) { return field.first == "prefix"; });
+    HANSA_CO_TRY(const auto response, named(action, prefix, co_await call(std::move(request))));
+    // MinIO takes a prefix for a whole key. Without one, it lists the uploads of the whole bucket.
+    if (!lists_all && io::find_header(response.headers, "Server").value_or("").starts_with("MinIO")) {
+      is_minio_ = true;
+      co_return co_await list_uploads(std::move(prefix), std::move(token));
+    }
+    HANSA_CO_TRY(auto page, named(action, prefix, parsed(parse_upload_list(response.body, ""))));
+    const std::string wanted = settings_.root + prefix;
+    std::erase_if(page.items, [&wanted](const MultipartUpload& upload) { return !upload.key.starts_with(wanted); });
+    for (MultipartUpload& upload : page.items) upload.key.erase(0, settings_.root.size());
+    co_return page;
   }
 
   io::Task<Result<std::string>> presign_get(std::string key, io::Duration lifetime) override {
@@ -261,6 +274,7 @@ class S3Store final : public ObjectStore {
   io::Random& random_;
   const Settings settings_;
   aws::Session session_;
+  std::atomic<bool> is_minio_ = false;
 };
 
 }  // namespace

@@ -172,6 +172,19 @@ TEST_F(S3Faults, ListsAreDecodedAndContinued) {
   EXPECT_THAT(server.requests().back(), AllOf(HasSubstr("key-marker=r%2Fk&"), HasSubstr("upload-id-marker=id&")));
 }
 
+TEST_F(S3Faults, UploadsOnMinioAreListedWithoutAPrefix) {
+  s3.settings.root = "r/";
+  s3.reopen();
+  server.answer(200, "<ListMultipartUploadsResult/>", "Server: MinIO\r\n");
+  server.answer(200,
+                "<ListMultipartUploadsResult><Upload><Key>foreign</Key><UploadId>1</UploadId></Upload>"
+                "<Upload><Key>r/objects/a</Key><UploadId>2</UploadId></Upload></ListMultipartUploadsResult>");
+  const auto uploads = must(s3.ports.run(s3.store().list_uploads("objects/", "")));
+  ASSERT_EQ(uploads.items.size(), 1U);
+  EXPECT_EQ(uploads.items.front().key, "objects/a");
+  EXPECT_THAT(server.requests().back(), Not(HasSubstr("prefix=")));
+}
+
 TEST_F(S3Faults, MetadataIsEncryptedButIgnoresAclAndStorageClass) {
   s3.driver().kms_key_id = "kms-key";
   s3.driver().object_acl = "public-read";

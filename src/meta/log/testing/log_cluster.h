@@ -42,6 +42,7 @@ class FaultyLog final : public CommitLog {
   std::function<io::Task<Result<void>>(ItemName, io::SharedBytes)> next_create;
   std::function<io::Task<Result<void>>()> before_next_get;
   bool overwrites = false;
+  bool can_list = true;             // A DynamoDB table cannot.
   io::Duration credential_fetch{};  // Requests wait this long, until one of them is not cancelled meanwhile.
   int entry_reads_per_failure = 0;  // 0 means that none fails.
 
@@ -67,6 +68,11 @@ class FaultyLog final : public CommitLog {
   io::Task<Result<void>> remove(ItemName name) override {
     HANSA_CO_CHECK(co_await travel());
     co_return co_await real.remove(name);
+  }
+  io::Task<Result<std::vector<std::uint64_t>>> list_entries(std::uint64_t first, std::uint64_t last) override {
+    if (!can_list) co_return co_await CommitLog::list_entries(first, last);
+    HANSA_CO_CHECK(co_await travel());
+    co_return co_await real.list_entries(first, last);
   }
   io::Task<Result<bool>> is_public(ItemName name) override { return real.is_public(name); }
 

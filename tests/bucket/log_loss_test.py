@@ -1,0 +1,163 @@
+"""Deletes items of the commit log, and follows the advice of each message. No tag may be lost without a flag."""
+import json
+import shutil
+import signal
+
+import pytest
+
+import bucket_testing as bt
+import hansa_testing as ht
+import store_servers
+
+TAGS = 6
+RESTORE = ('restore', '--log', 'latest')
+
+
+def status_of(server):
+    return json.loads(bt.hansa(server, 'cluster', 'status', '--json', check=False).stdout)
+
+
+class LogInBucket(bt.TestCase):
+    def config(self):
+        return self.store.config()
+
+    def items(self, series):
+        """Returns the keys of the entries or the trim points, oldest first."""
+        return sorted(key for key in self.store.own('log') if f'/log/{series}/' in key)
+
+    def delete(self, keys):
+        for key in keys:
+            self.store.delete(key)
+
+    def node(self):
+        return self.server(bt.new_directory(), config=self.config())
+
+    def setUp(self):
+        super().setUp()
+        self.first = self.node()
+        self.images = {f'v{n}': bt.client(self.first).push_image('app', f'v{n}') for n in range(TAGS)}
+
+    def assert_new_node_has_all_tags(self):
+        client = bt.client(self.node())
+        for tag, image in self.images.items():
+            bt.pull(client, 'app', tag, image)
+        client.push_image('app', 'later')
+
+    def restore_elsewhere(self, *flags):
+        """Runs the restore on a machine that has no view."""
+        machine = ht.Server(self.directory / bt.new_directory(), config=self.config(), ready=False)
+        machine.config_file.write_text(json.dumps(machine.config))
+        return bt.hansa(machine, *RESTORE, *flags, check=False)
+
+    def test_new_node_names_the_checkpoint_command_which_repairs_a_gap(self):
+        self.first.process.send_signal(signal.SIGSTOP)  # It must not repair the log before the new node has seen it.
+        self.addCleanup(self.first.process.send_signal, signal.SIGCONT)
+        self.delete(self.items('entry')[8:9])
+        output = self.refused_start(self.config())
+        self.assertIn('hansa cluster checkpoint', output)
+        self.assertNotIn('etcd', output)
+        self.first.process.send_signal(signal.SIGCONT)
+        ht.wait_for(lambda: bt.hansa(self.first, 'cluster', 'checkpoint', check=False).returncode == 0, 60, 'a checkpoint')
+        self.first.stop(signal.SIGKILL)
+        self.assert_new_node_has_all_tags()
+
+    def test_restore_refuses_to_discard_and_names_the_node_that_repairs_the_log(self):
+        self.first.stop(signal.SIGKILL)
+        self.delete(self.items('entry')[:-3])
+        refusal = self.restore_elsewhere()
+        self.assertEqual(refusal.returncode, 1, refusal.stdout)
+        self.assertRegex(refusal.stderr, r'at least \d+ log entries with at least \d+ tag.*start it.*--discard-newer')
+        self.first.start()
+        self.first.stop()
+        self.assert_new_node_has_all_tags()
+
+    def test_read_only_node_saves_its_view_for_the_restore_that_it_names(self):
+        def loses_its_end():
+            """If the node appends an entry meanwhile, the log has an end again, and the node repairs it."""
+            self.delete(self.items('entry') + self.items('trim'))
+            return 'hansa restore --log latest' in bt.hansa(self.first, 'cluster', 'checkpoint', check=False).stderr
+        ht.wait_for(loses_its_end, 120, 'a read-only node')
+        self.assertIn('has saved its view', json.dumps(status_of(self.first)))
+        self.assertNotEqual(status_of(self.first)['health'], 'healthy')
+        bt.client(self.first).expect(503, 'DELETE', '/v2/app/manifests/v1')
+        ht.wait_for(lambda: self.first.request('GET', '/v2/app/manifests/v0').status == 200, 30, 'a stale pull')
+        self.first.stop(signal.SIGKILL)
+        shutil.rmtree(self.first.root)
+        restored = self.restore_elsewhere()
+        self.assertEqual(restored.returncode, 0, restored.stderr)
+        self.assert_new_node_has_all_tags()
+
+
+class LogInTable(LogInBucket):
+    def config(self):
+        return self.store.config(cacheDriver=store_servers.dynamodb_driver(bt.server_url('dynamodb')))
+
+    def call(self, operation, **arguments):
+        """The test server checks only the form of a signature."""
+        headers = {'X-Amz-Target': f'DynamoDB_20120810.{operation}', 'Content-Type': 'application/x-amz-json-1.0',
+                   'X-Amz-Date': '20260101T000000Z',
+                   'Authorization': 'AWS4-HMAC-SHA256 Credential=test/20260101/us-east-1/dynamodb/aws4_request, '
+                                    'SignedHeaders=host, Signature=0'}
+        body = json.dumps({'TableName': 'HansaLog', **arguments})
+        return json.loads(store_servers.request(bt.server_url('dynamodb'), 'POST', '/', body, headers))
+
+    def items(self, series):
+        cluster = json.loads(self.store.get('_hansa/cluster.json'))['cluster']
+        name = self.call('DescribeTable')['Table']['KeySchema'][0]['AttributeName']
+        keys, page = [], {}
+        while True:
+            page = self.call('Scan', **({'ExclusiveStartKey': page['LastEvaluatedKey']} if page else {}))
+            keys += [item[name]['S'] for item in page['Items']]
+            if 'LastEvaluatedKey' not in page:
+                return [{name: {'S': key}} for key in sorted(keys) if key.startswith(f'_hansa/{cluster}/{series}/')]
+
+    def delete(self, keys):
+        for key in keys:
+            self.call('DeleteItem', Key=key)
+
+
+@pytest.mark.slow
+class IdleNodes(bt.TestCase):
+    def test_gap_is_repaired_without_any_command(self):
+        """Lasts as long as the interval between two inspections, which is a minute."""
+        server = self.server(config=self.store.config())
+        images = {f'v{n}': bt.client(server).push_image('app', f'v{n}') for n in range(TAGS)}
+        self.store.delete(sorted(key for key in self.store.own('log') if '/entry/' in key)[8])
+        ht.wait_for(lambda: 'repaired the commit log' in server.log(), 180, 'the repair')
+        server.stop(signal.SIGKILL)
+        client = bt.client(self.server('new', config=self.store.config()))
+        for tag, image in images.items():
+            bt.pull(client, 'app', tag, image)
+
+
+class LastEntry(bt.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.first = self.server(config=self.store.config())
+        self.image = bt.client(self.first).push_image('app', 'v1')
+
+    def delete_last_entry(self):
+        self.store.delete(max(key for key in self.store.own('log') if '/entry/' in key))
+
+    def test_new_node_learns_of_it_from_a_running_one(self):
+        self.delete_last_entry()
+        second = self.server('second', config=self.store.config())
+        ht.wait_for(lambda: second.request('GET', '/v2/app/manifests/v1').status == 200, 60, 'the tag')
+        bt.hansa(self.first, 'cluster', 'checkpoint')
+
+    def test_restore_uses_the_view_on_its_machine(self):
+        self.first.stop(signal.SIGKILL)
+        self.delete_last_entry()
+        bt.hansa(self.first, *RESTORE)
+        bt.pull(bt.client(self.server('new', config=self.store.config())), 'app', 'v1', self.image)
+
+    def test_discard_newer_says_what_it_has_discarded(self):
+        bt.client(self.first).push_image('app', 'v2')
+        bt.client(self.first).push_image('app', 'v3')
+        self.first.stop(signal.SIGKILL)
+        shutil.rmtree(self.first.root)
+        self.store.delete(sorted(key for key in self.store.own('log') if '/entry/' in key)[-2])
+        self.assertIn('--discard-newer', bt.hansa(self.first, *RESTORE, check=False).stderr)
+        self.assertIn('Discarded at least 2 log entries', bt.hansa(self.first, *RESTORE, '--discard-newer').stdout)
+        self.first.start()
+        bt.pull(bt.client(self.first), 'app', 'v1', self.image)
