@@ -16,13 +16,14 @@
 #include "accounts/record_reader.h"
 #include "accounts/sessions.h"
 #include "accounts/signing_keys.h"
+#include "base/key_ring.h"
 
 namespace hansa::accounts {
 
 class Accounts {
  public:
   // `node_secret` is the same on all members. `cluster` is nullopt on a single node.
-  Accounts(catalog::Catalog& catalog, io::Random& random, std::string node_secret, std::optional<ClusterPorts> cluster)
+  Accounts(catalog::Catalog& catalog, io::Random& random, KeyRing node_secret, std::optional<ClusterPorts> cluster)
       : catalog_(catalog),
         reader_(catalog, cluster),
         key_usage_(catalog),

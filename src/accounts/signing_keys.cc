@@ -51,7 +51,10 @@ Result<catalog::Plan> plan_rotation(const catalog::Planning& planning, Rotation 
 }  // namespace
 
 auth::SigningKey StoredSigningKeys::derive(const KeyEntry& key) const {
-  return {.id = key.id, .secret = crypto::hmac_sha256(node_secret_, "signing key " + key.id + " " + key.salt)};
+  const auto salted = [&key](const std::string& secret) {
+    return crypto::hmac_sha256(secret, "signing key " + key.id + " " + key.salt);
+  };
+  return {.id = key.id, .secret = node_secret_.derive(salted)};
 }
 
 // `presented` has the meaning of `key` in RecordReader::begin().

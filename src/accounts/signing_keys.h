@@ -17,6 +17,7 @@
 
 #include "accounts/record_reader.h"
 #include "auth/signing_keys.h"
+#include "base/key_ring.h"
 #include "io/random.h"
 
 namespace hansa::accounts {
@@ -34,7 +35,7 @@ enum class Rotation : std::uint8_t {
 
 class StoredSigningKeys final : public auth::SigningKeys {
  public:
-  StoredSigningKeys(catalog::Catalog& catalog, RecordReader& reader, io::Random& random, std::string node_secret)
+  StoredSigningKeys(catalog::Catalog& catalog, RecordReader& reader, io::Random& random, KeyRing node_secret)
       : catalog_(catalog), reader_(reader), random_(random), node_secret_(std::move(node_secret)) {}
 
   io::Task<Result<auth::SigningKey>> current() override;
@@ -54,7 +55,7 @@ class StoredSigningKeys final : public auth::SigningKeys {
   catalog::Catalog& catalog_;
   RecordReader& reader_;
   io::Random& random_;
-  const std::string node_secret_;
+  const KeyRing node_secret_;
 };
 
 }  // namespace hansa::accounts

@@ -6,14 +6,15 @@
 #include <string>
 #include <utility>
 
+#include "base/key_ring.h"
 #include "base/result.h"
 #include "io/task.h"
 
 namespace hansa::auth {
 
 struct SigningKey {
-  std::string id;      // Public. 1 to 64 characters of A-Z, a-z, 0-9, '-' and '_'.
-  std::string secret;  // Each use derives a key of its own from it by HMAC.
+  std::string id;  // Public. 1 to 64 characters of A-Z, a-z, 0-9, '-' and '_'.
+  KeyRing secret;  // Each use derives a key of its own from it by HMAC.
 };
 
 // Thread-safe. Fails with unavailable if the keys cannot be read.

@@ -24,8 +24,8 @@ std::int64_t unix_milliseconds(io::WallTime time) {
   return std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch()).count();
 }
 
-std::string token_signature(std::string_view signed_part, const SigningKey& key) {
-  return crypto::base64url_encode(crypto::hmac_sha256(crypto::hmac_sha256(key.secret, "hansa token"), signed_part));
+std::string token_signature(std::string_view signed_part, std::string_view secret) {
+  return crypto::base64url_encode(crypto::hmac_sha256(crypto::hmac_sha256(secret, "hansa token"), signed_part));
 }
 
 template <class Number>
@@ -90,7 +90,7 @@ std::string sign_token(const TokenClaims& claims, const SigningKey& key) {
   add(claims.scope);
   for (const auto& group : claims.identity.groups) add(group);
   const std::string signed_part = std::string(token_prefix) + key.id + "." + crypto::base64url_encode(text);
-  return signed_part + "." + token_signature(signed_part, key);
+  return signed_part + "." + token_signature(signed_part, key.secret.current);
 }
 
 Result<std::string> key_id_of_token(std::string_view token) {
@@ -105,7 +105,10 @@ Result<std::string> key_id_of_token(std::string_view token) {
 Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, io::WallTime now) {
   HANSA_TRY(const std::string key_id, key_id_of_token(token));
   const std::string_view signed_part = token.substr(0, token.rfind('.'));
-  if (!crypto::equal_in_constant_time(token.substr(signed_part.size() + 1), token_signature(signed_part, key))) {
+  const auto is_signed_with = [&](const std::string& secret) {
+    return crypto::equal_in_constant_time(token.substr(signed_part.size() + 1), token_signature(signed_part, secret));
+  };
+  if (!key.secret.verify(is_signed_with)) {
     return unauthenticated_error("the token was not issued by this registry");
   }
   return parse_claims(signed_part.substr(token_prefix.size() + key_id.size() + 1), now);

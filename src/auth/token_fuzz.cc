@@ -18,7 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
   // The claims are parsed only behind a correct signature.
   const std::string signed_part = "hansa1.k." + crypto::base64url_encode(text);
-  const std::string mac = crypto::hmac_sha256(crypto::hmac_sha256(key.secret, "hansa token"), signed_part);
+  const std::string mac = crypto::hmac_sha256(crypto::hmac_sha256(key.secret.current, "hansa token"), signed_part);
   static_cast<void>(auth::verify_token(signed_part + "." + crypto::base64url_encode(mac), key, now).has_value());
 
   const std::string token = auth::sign_token({.identity = {.user = text, .groups = {text}}, .issued = now}, key);

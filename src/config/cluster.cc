@@ -119,7 +119,8 @@ void read_discovery(const Reader& in, const ClusterDefaults& http, Cluster& out,
         "applies only to a managed etcd; nodes on a bucket or an external etcd find each other there, so remove it");
     return;
   }
-  ClusterDiscovery discovery{.nodes = in.texts(base + ".nodes"), .secret = in.text(base + ".secret")};
+  ClusterDiscovery discovery{.nodes = in.texts(base + ".nodes"),
+                             .secret = KeyRing(in.text(base + ".secret"), in.text(base + ".acceptedSecret"))};
   const std::set<std::string> distinct(discovery.nodes.begin(), discovery.nodes.end());
   if (distinct.size() != discovery.nodes.size() || distinct.size() < min_nodes || distinct.size() > max_nodes) {
     problems.error(base + ".nodes", "must list the cluster.node.peer of 2 to 64 nodes, each once");
@@ -133,8 +134,11 @@ void read_discovery(const Reader& in, const ClusterDefaults& http, Cluster& out,
     problems.warn(base + ".nodes",
                   "lacks this node's peer address " + out.peer + ", so it can only join a running cluster; add it");
   }
-  if (discovery.secret.size() < min_secret_length) {
+  if (discovery.secret.current.size() < min_secret_length) {
     problems.error(base + ".secret", "must have at least 32 characters, the same on all nodes (openssl rand -hex 32)");
+  }
+  if (!discovery.secret.accepted.empty() && discovery.secret.accepted.size() < min_secret_length) {
+    problems.error(base + ".acceptedSecret", "must have at least 32 characters, like cluster.discovery.secret");
   }
   out.discovery = std::move(discovery);
 }
@@ -217,6 +221,7 @@ void read_placement(const Reader& in, ClusterPlacement& out, Problems& problems)
 void read_members(const Reader& in, Cluster& out, Problems& problems) {
   out.members = in.texts("cluster.members");
   out.hash_key = in.text("cluster.hashKey");
+  out.accepted_hash_key = in.text("cluster.acceptedHashKey");
   for (const auto& member : out.members) {
     if (!parse_host_port(member)) problems.error("cluster.members", "\"" + member + "\" must be host:port");
   }
@@ -224,8 +229,13 @@ void read_members(const Reader& in, Cluster& out, Problems& problems) {
 }
 
 void check_member_secrets(const Reader& in, const Cluster& out, Problems& problems) {
-  if (!in.text("cluster.secretFile").empty()) {
-    problems.error("cluster.secretFile", "applies only to nodes on a bucket; remove it, or set storage.storageDriver");
+  for (const char* key : {"cluster.secretFile", "cluster.acceptedSecretFile"}) {
+    if (!in.text(key).empty()) {
+      problems.error(key, "applies only to nodes on a bucket; remove it, or set storage.storageDriver");
+    }
+  }
+  if (!out.accepted_hash_key.empty() && (out.hash_key.empty() || out.accepted_hash_key.size() != hash_key_bytes)) {
+    problems.error("cluster.acceptedHashKey", "must have exactly 16 characters, and needs cluster.hashKey");
   }
   if (!out.hash_key.empty() && out.hash_key.size() != hash_key_bytes) {
     problems.error("cluster.hashKey", "must have exactly 16 characters, the same on all members");
@@ -285,6 +295,10 @@ void read_node(const Reader& in, const ClusterDefaults& http, Cluster& out, Prob
 
 void read_bucket_settings(const Reader& in, Cluster& out, Problems& problems) {
   out.secret_file = in.text("cluster.secretFile");
+  out.accepted_secret_file = in.text("cluster.acceptedSecretFile");
+  if (out.secret_file.empty() && !out.accepted_secret_file.empty()) {
+    problems.error("cluster.acceptedSecretFile", "needs cluster.secretFile; set that key, or remove this one");
+  }
   if (in.has("cluster.metadata.managed")) {
     problems.error("cluster.metadata.managed",
                    "needs durable local disks, which nodes on a bucket do not have; remove it to keep the metadata in "

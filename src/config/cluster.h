@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/key_ring.h"
 #include "cluster/remote/extra_copy_settings.h"
 #include "cluster/routing/route.h"
 #include "config/check.h"
@@ -49,7 +50,7 @@ struct ClusterManaged {
 // The nodes that form a cluster by themselves (pki/discovery.h).
 struct ClusterDiscovery {
   std::vector<std::string> nodes;  // At least two distinct peer addresses, each spelled as in that node's `peer`.
-  std::string secret;
+  KeyRing secret;
   bool operator==(const ClusterDiscovery&) const = default;
 };
 
@@ -66,16 +67,18 @@ struct ClusterPlacement {
 
 // For a node on a bucket, `url`, `peer` and `listen` have no defaults. The node finds its addresses when it starts.
 struct Cluster {
-  bool configured = false;  // Whether the file has a "cluster" section.
-  std::string url;          // This node's URL for clients.
-  std::string peer;         // This node's host:port for other members.
-  std::string listen;       // Bind address of the peer listener, which uses the port of `peer`.
-  std::string secret_file;  // Path, or empty if unset. Set only with a bucket.
+  bool configured = false;           // Whether the file has a "cluster" section.
+  std::string url;                   // This node's URL for clients.
+  std::string peer;                  // This node's host:port for other members.
+  std::string listen;                // Bind address of the peer listener, which uses the port of `peer`.
+  std::string secret_file;           // Path, or empty if unset. Set only with a bucket.
+  std::string accepted_secret_file;  // Likewise. Set only with `secret_file`.
   std::optional<ClusterEtcd> etcd;
   ClusterManaged managed;
   std::optional<ClusterDiscovery> discovery;
   std::vector<std::string> members;  // The members' HTTP addresses as host:port, as in zot.
   std::string hash_key;
+  std::string accepted_hash_key;
   std::optional<ClusterTls> tls;
   io::Duration max_staleness = std::chrono::hours(1);
   io::Duration read_lease = std::chrono::seconds(2);  // 0 means that this node takes no read leases.

@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 49> cluster_rows =
+const std::array<Key, 51> cluster_rows =
   {{
     {"cluster", object, built, "", "Settings for running several nodes as one registry"},
     {"cluster.node", object, built, "", "Addresses, zone and weight of this member"},
@@ -31,6 +31,8 @@ const std::array<Key, 49> cluster_rows =
      "The cluster.node.peer of every node; the first creates the cluster when all report that they have none"},
     {"cluster.discovery.secret", text, built, "",
      "Secret of at least 32 characters that admits a node, identical on all nodes"},
+    {"cluster.discovery.acceptedSecret", text, built, "",
+     "Second secret that admits a node while cluster.discovery.secret is being replaced"},
     {"cluster.metadata", object, built, "", "The etcd that stores the cluster's metadata"},
     {"cluster.metadata.etcd", object, built, "", "Use an external etcd that you operate"},
     {"cluster.metadata.etcd.endpoints", texts, built, "", "Client addresses of the etcd servers; required"},
@@ -71,8 +73,12 @@ const std::array<Key, 49> cluster_rows =
      "host:port of all members, as in zot; not needed, and it does not create a cluster"},
     {"cluster.hashKey", text, built, "",
      "Shared secret of 16 characters, identical on all members; unused on a bucket"},
+    {"cluster.acceptedHashKey", text, built, "",
+     "Second key that is accepted from members while cluster.hashKey is being replaced"},
     {"cluster.secretFile", text, built, "",
      "File with a secret that all nodes on a bucket share, so that reading the bucket does not reveal their keys"},
+    {"cluster.acceptedSecretFile", text, built, "",
+     "File with a second secret that is accepted while cluster.secretFile is being replaced"},
     {"cluster.tls", feature, built, "", "TLS between members with your own certificates"},
     {"cluster.tls.cert", text, built, "", "Certificate file of this member (PEM)"},
     {"cluster.tls.key", text, built, "", "Private key file of this member (PEM)"},

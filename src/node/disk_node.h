@@ -30,7 +30,7 @@ class DiskNode final : public NodeBase {
     if (read_leases_) read_leases_->begin_shutdown();
   }
   io::Task<void> stop() override;
-  std::string secret() const override { return options_.cluster ? options_.cluster->secret : identity_.secret; }
+  KeyRing secret() const override { return options_.cluster ? options_.cluster->secret : KeyRing(identity_.secret); }
   meta::MetadataStore& metadata() override { return store(); }
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
     if (etcd_store_) etcd_store_->set_endpoints(std::move(endpoints));

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "base/key_ring.h"
 #include "base/log.h"
 #include "base/mutex.h"
 #include "base/per_client_quota.h"
@@ -127,7 +128,7 @@ struct ClusterOptions {
   std::string url;                // The URL at which clients reach this node.
   std::string peer;               // The host:port at which other members reach this node.
   std::string cluster;            // The cluster id if Hansa manages etcd, or else empty.
-  std::string secret;             // Signs upload sessions. Must be the same on all members.
+  KeyRing secret;                 // Signs upload sessions. Must be the same on all members.
   // How old the view may be when it serves pulls while etcd is unreachable.
   io::Duration max_staleness = std::chrono::hours(1);
   read_lease::Settings read_lease = {};
@@ -181,9 +182,9 @@ struct BucketOptions {
   // The TTL of the node's registration in etcd. A commit log has one lease per node, whose TTL is in `log`.
   io::Duration etcd_lease = std::chrono::seconds(10);
   io::Duration cleanup_interval = std::chrono::minutes(1);  // How often the records of former nodes are removed.
-  std::string secret_file;                                  // The content of cluster.secretFile, or empty.
+  KeyRing secret_file;  // The contents of cluster.secretFile and cluster.acceptedSecretFile. Each may be empty.
   // Optional. Receives the cluster secret before the node's first peer call.
-  std::function<void(const std::string& secret)> on_secret = nullptr;
+  std::function<void(const KeyRing& secret)> on_secret = nullptr;
   // Optional. Receives what the start is doing, such as "loading the metadata".
   std::function<void(std::string activity)> on_activity = nullptr;
 };
@@ -311,7 +312,7 @@ class Node {
   // change within seconds. Does nothing on a single node. Call it on Ports::executor.
   virtual void update_rules(const std::map<std::string, std::string>& changes) = 0;
   // Returns a secret known only to this node, or to the members of its cluster. It survives restarts.
-  virtual std::string secret() const = 0;
+  virtual KeyRing secret() const = 0;
   virtual Status status() = 0;
   // Returns true if clients should use this node. A node that is not ready still serves requests. Does no I/O.
   bool ready() const { return unready_reason().empty(); }

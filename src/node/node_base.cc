@@ -174,7 +174,7 @@ void NodeBase::open_mirror(const std::string& id, const std::optional<registry::
                                  .pulls = counters_.get(),
                                  .is_public = options_.mirror->is_public,
                                  .hooks = &hooks_},
-                                {.secret = secret()});
+                                {.secret = lasting_secret()});
   mirror_->set_upstreams(std::exchange(options_.mirror->upstreams, {}));
   periodic_ =
       mirror::periodic::make_periodic({.copier = *mirror_,
@@ -199,7 +199,7 @@ void NodeBase::start_periodic_sync() {
 void NodeBase::start_search() {
   if (!options_.search) return;
   search::Options options{.path = options_.root + "/search.db",
-                          .secret = secret(),
+                          .secret = lasting_secret(),
                           .own_threads = options_.own_metadata_thread,
                           .on_query_thread = options_.on_search_thread,
                           .scans = options_.search_scans};

@@ -65,6 +65,8 @@ class NodeBase : public Node {
         scope_(ports_.executor),
         mirror_scope_(ports_.executor) {}
 
+  // Returns a value that identifies the registry and signs nothing, so it need not change when secret() is rotated.
+  virtual std::string lasting_secret() const { return secret().current; }
   virtual Result<cluster::StatusInput> collect_status() = 0;
   virtual bool wants_clients() const = 0;  // Returns false while the node drains or is not a member.
   // Adds the figures that depend on the deployment. Called only while the node is running.

@@ -16,8 +16,8 @@ std::string derive_from_seed(const std::string& seed, std::string_view purpose) 
 }
 
 // The derived key keeps a cookie from passing as anything else that the signing key protects.
-std::string cookie_signature(const auth::SigningKey& key, std::string_view content) {
-  return crypto::base64url_encode(crypto::hmac_sha256(crypto::hmac_sha256(key.secret, "openid login 1"), content));
+std::string cookie_signature(std::string_view secret, std::string_view content) {
+  return crypto::base64url_encode(crypto::hmac_sha256(crypto::hmac_sha256(secret, "openid login 1"), content));
 }
 
 // Removes the first line from `text` and returns it.
@@ -49,7 +49,7 @@ std::string seal(const LoginState& login, const auth::SigningKey& key) {
   const std::string lines = std::to_string(login.expires.time_since_epoch().count()) + '\n' + login.provider + '\n' +
                             login.seed + '\n' + login.return_to;
   const std::string content = key.id + '.' + crypto::base64url_encode(lines);
-  return content + '.' + cookie_signature(key, content);
+  return content + '.' + cookie_signature(key.secret.current, content);
 }
 
 std::string_view sealing_key_id(std::string_view sealed) {
@@ -60,9 +60,10 @@ std::optional<LoginState> unseal(std::string_view sealed, const auth::SigningKey
   const std::size_t first = sealed.find('.');
   const std::size_t last = sealed.rfind('.');
   if (sealed.size() > max_sealed_bytes || first == last) return std::nullopt;
-  if (!crypto::equal_in_constant_time(sealed.substr(last + 1), cookie_signature(key, sealed.substr(0, last)))) {
-    return std::nullopt;
-  }
+  const auto is_signed_with = [&](const std::string& secret) {
+    return crypto::equal_in_constant_time(sealed.substr(last + 1), cookie_signature(secret, sealed.substr(0, last)));
+  };
+  if (!key.secret.verify(is_signed_with)) return std::nullopt;
   const auto lines = crypto::base64url_decode(sealed.substr(first + 1, last - first - 1));
   if (!lines) return std::nullopt;
   std::string_view rest = *lines;

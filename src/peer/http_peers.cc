@@ -29,19 +29,19 @@ HttpPeers::HttpPeers(io::Random& random, PeerOptions options, Resolver resolver)
       guard_(random, options_.replay_capacity),
       secret_(options_.secret) {}
 
-void HttpPeers::set_secret(std::string secret) {
+void HttpPeers::set_secret(KeyRing secret) {
   const MutexLock lock(lock_);
   secret_ = std::move(secret);
 }
 
-std::string HttpPeers::secret() const {
+KeyRing HttpPeers::secret() const {
   const MutexLock lock(lock_);
   return secret_;
 }
 
 Result<std::unique_ptr<HttpPeers>> HttpPeers::make(io::asio::EventLoops& loops, io::Random& random, PeerOptions options,
                                                    Resolver resolver) {
-  if (options.secret.empty()) {
+  if (options.secret.current.empty()) {
     return make_error(ErrorCode::invalid, Subject::config, "members cannot talk without the cluster's secret");
   }
   std::unique_ptr<HttpPeers> peers(new HttpPeers(random, std::move(options), std::move(resolver)));
@@ -54,7 +54,7 @@ Result<std::unique_ptr<HttpPeers>> HttpPeers::make(io::asio::EventLoops& loops, 
 
 io::Task<Result<http::ClientResponse>> HttpPeers::send_call(const Call& call, const std::string& address,
                                                             const io::PeerRequest& request) {
-  HANSA_CO_TRY(http::Headers headers, call_headers(call, secret()));
+  HANSA_CO_TRY(http::Headers headers, call_headers(call, secret().current));
   http::ClientRequest message;
   message.method = http::Method::post;
   message.target = std::string(peer_path) + call.verb;
@@ -89,7 +89,10 @@ io::Task<Result<io::PeerResponse>> HttpPeers::call_at(std::string address, io::N
     }
     HANSA_CO_TRY(auto response, co_await send_call(call, address, request));
     auto reply = read_reply(response.status, response.headers);
-    if (!reply || !has_valid_mac(*reply, response.headers, call.nonce, secret())) {
+    const auto is_signed_with = [&](const std::string& key) {
+      return has_valid_mac(*reply, response.headers, call.nonce, key);
+    };
+    if (!reply || !secret().verify(is_signed_with)) {
       co_return unauthenticated_reply_error(to, response.status);
     }
     if (reply->status == succeeded) {

@@ -21,6 +21,7 @@
 #include <optional>
 #include <string>
 
+#include "base/key_ring.h"
 #include "base/mutex.h"
 #include "http/client/client.h"
 #include "http/server/server.h"
@@ -46,7 +47,7 @@ struct PeerTls {
 
 struct PeerOptions {
   io::NodeId self;
-  std::string secret;          // The cluster secret.
+  KeyRing secret;              // The cluster secret.
   std::optional<PeerTls> tls;  // If absent, peers use plain HTTP and rely on the MACs alone.
   std::string identity_suffix = ".node.hansa";
   bool identity_is_host = false;  // Verifies certificates against the peer's host instead of its node id.
@@ -71,7 +72,7 @@ class HttpPeers final : public io::PeerNetwork {
   // Like call(), but sends the request to `address` instead of the address that the resolver knows.
   io::Task<Result<io::PeerResponse>> call_at(std::string address, io::NodeId to, io::PeerRequest request);
   // Replaces PeerOptions::secret. A stateless node learns the secret only from the metadata.
-  void set_secret(std::string secret);
+  void set_secret(KeyRing secret);
   // Sets the handler of one verb, which also applies while the node is starting or stopping.
   void serve_always(std::string verb, Handler handler);
 
@@ -84,7 +85,7 @@ class HttpPeers final : public io::PeerNetwork {
 
  private:
   HttpPeers(io::Random& random, PeerOptions options, Resolver resolver);
-  std::string secret() const;
+  KeyRing secret() const;
   static io::Task<http::Response> route(HttpPeers* self, JoinHandler join, http::Request* request);
   io::Task<http::Response> handle_call(http::Request* request);
   io::Task<http::Response> run(Call call, http::Request* request);
@@ -98,7 +99,7 @@ class HttpPeers final : public io::PeerNetwork {
   std::unique_ptr<http::Client> client_;
   ReplayGuard guard_;
   mutable Mutex lock_;
-  std::string secret_ HANSA_GUARDED_BY(lock_);
+  KeyRing secret_ HANSA_GUARDED_BY(lock_);
   std::map<std::string, std::string> boots_ HANSA_GUARDED_BY(lock_);  // The last known boot nonce at each address.
   std::map<std::string, std::shared_ptr<const Handler>> verb_handlers_ HANSA_GUARDED_BY(lock_);
   std::shared_ptr<const Handler> handler_ HANSA_GUARDED_BY(lock_);

@@ -81,7 +81,7 @@ http::Response HttpPeers::respond(Reply reply, const std::string& nonce, std::sh
   reply.body = body != nullptr;
   http::Response response;
   response.status = reply.status;
-  response.headers = reply_headers(reply, nonce, secret());
+  response.headers = reply_headers(reply, nonce, secret().current);
   if (body != nullptr) response.body = http::StreamBody{std::move(body), std::nullopt};
   return response;
 }
@@ -91,7 +91,8 @@ io::Task<http::Response> HttpPeers::handle_call(http::Request* request) {
   if (!call) co_return plain_error(failed, call.error());
   const bool certified =
       !options_.tls || !options_.tls->requires_certificate || request->connection.certificate != nullptr;
-  if (!certified || !has_valid_mac(*call, request->headers, secret())) {
+  const auto is_signed_with = [&](const std::string& key) { return has_valid_mac(*call, request->headers, key); };
+  if (!certified || !secret().verify(is_signed_with)) {
     const Error error = make_error(ErrorCode::unauthenticated, "the request is not from a member of this cluster");
     co_return respond({.status = unauthorized, .text = error_text(error), .body = false}, call->nonce);
   }

@@ -124,7 +124,8 @@ Result<JoinResponse> handle_join(const JoinContext& terms, const JoinRequest& re
   const auto check_with = [&](const std::string& secret) {
     return check_join_token(request.token, secret, fingerprint, terms.generation, terms.now);
   };
-  const bool discovered = !terms.discovery_secret.empty() && check_with(terms.discovery_secret).has_value();
+  const bool discovered =
+      !terms.discovery_secret.current.empty() && terms.discovery_secret.verify(check_with).has_value();
   if (!discovered) HANSA_CHECK(check_with(terms.directory.secret));
   if (!is_node_id(request.node)) {
     return make_error(ErrorCode::invalid, Subject::request,

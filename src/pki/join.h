@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/key_ring.h"
 #include "base/result.h"
 #include "io/disk.h"
 #include "io/time.h"
@@ -50,7 +51,7 @@ struct JoinContext {
   std::uint64_t generation = 0;  // The generation of currently valid tokens.
   std::uint64_t etcd_quota = 0;
   io::WallTime now;
-  std::string discovery_secret = {};  // If set, tokens that were made with it are valid too (discovery.h).
+  KeyRing discovery_secret = {};  // If set, tokens that were made with it are valid too (discovery.h).
 };
 // Checks the token and issues a certificate, without I/O. Fails with denied if the token is rejected, and with invalid
 // if the node id, a host name or the key is unusable.

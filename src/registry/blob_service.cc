@@ -78,7 +78,8 @@ io::Task<Result<BlobHead>> BlobService::head(auth::Access who, oci::RepositoryNa
 
 BlobRedirect BlobService::to_client(PlaneRedirect redirect, const oci::RepositoryName& repository,
                                     const oci::Digest& digest) const {
-  std::string ticket = redirect.to_member ? make_ticket(secret_, repository, digest, deps_.catalog.wall_time()) : "";
+  std::string ticket =
+      redirect.to_member ? make_ticket(secret_.current, repository, digest, deps_.catalog.wall_time()) : "";
   return {.url = std::move(redirect.url), .ticket = std::move(ticket)};
 }
 
@@ -87,7 +88,10 @@ io::Task<Result<BlobContent>> BlobService::get(auth::Access who, oci::Repository
   if (pull.ticket.empty()) {
     HANSA_CO_CHECK(require(who, auth::Action::read, repository));
   } else {
-    HANSA_CO_CHECK(check_ticket(secret_, pull.ticket, repository, digest, deps_.catalog.wall_time()));
+    const auto check_with = [&](const std::string& secret) {
+      return check_ticket(secret, pull.ticket, repository, digest, deps_.catalog.wall_time());
+    };
+    HANSA_CO_CHECK(secret_.verify(check_with));
   }
   std::shared_ptr<const catalog::BlobState> state;
   bool stale = false;

@@ -4,6 +4,7 @@
 // Thread safety: all methods may be called concurrently. The dependencies must outlive the service.
 #pragma once
 
+#include "base/key_ring.h"
 #include "io/random.h"
 #include "registry/consistent_reader.h"
 #include "registry/deleter.h"
@@ -25,7 +26,7 @@ class BlobService {
     const Hooks* hooks = nullptr;
   };
   // `secret` is the key that signs redirect tickets.
-  BlobService(Dependencies deps, std::string secret)
+  BlobService(Dependencies deps, KeyRing secret)
       : deps_(deps), traits_(deps.plane.traits()), secret_(std::move(secret)), lookups_(deps.catalog.changes()) {}
 
   io::Task<Result<BlobHead>> head(auth::Access who, oci::RepositoryName repository, oci::Digest digest);
@@ -44,7 +45,7 @@ class BlobService {
 
   const Dependencies deps_;
   const PlaneTraits traits_;
-  const std::string secret_;
+  const KeyRing secret_;
   LookupCache<oci::Reference, catalog::BlobState> lookups_;
 };
 

@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 
+#include "base/key_ring.h"
 #include "base/log.h"
 #include "base/per_client_quota.h"
 #include "catalog/catalog.h"
@@ -44,7 +45,7 @@ std::uint64_t upload_idle_ticks_for(io::Duration tick);
 // In the limits below, a client is a user or, for anonymous requests, an address.
 struct RegistryOptions {
   // The key for the MACs in upload ids and redirect tickets. It must survive restarts and be equal on all members.
-  std::string secret;
+  KeyRing secret;
   std::size_t max_uploads = default_uploads;                                   // Open upload sessions.
   std::size_t max_uploads_per_client = default_client_quota(default_uploads);  // 0 means no limit.
   std::uint64_t upload_idle_ticks = max_upload_idle_ticks;

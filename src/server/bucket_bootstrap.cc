@@ -14,6 +14,17 @@ constexpr std::size_t member_id_bytes = 8;
 constexpr io::Duration contact_record_interval = std::chrono::seconds(5);
 constexpr std::size_t placeholder_secret_bytes = 32;
 
+Result<std::string> read_cluster_secret(io::Disk& disk, const std::string& key, const std::string& path) {
+  auto text = pki::read_file(disk, path);
+  if (!text) return std::move(text).error().with_context("failed to read " + key);
+  // Editors and secret stores disagree about a final newline.
+  std::string secret = text->substr(0, text->find_last_not_of(" \t\r\n") + 1);
+  if (secret.size() >= min_secret_file_bytes) return secret;
+  return make_error(ErrorCode::invalid, Subject::config,
+                    key + " " + path + " must contain at least " + std::to_string(min_secret_file_bytes) +
+                        " bytes; create it with: openssl rand -hex 32");
+}
+
 }  // namespace
 
 BucketBootstrap::BucketBootstrap(ClusterEnvironment environment, const config::Config& config, Hooks hooks)
@@ -51,14 +62,11 @@ Result<void> BucketBootstrap::read_secret_file() {
         "registry; give all nodes the same file (openssl rand -hex 32)");
     return {};
   }
-  auto text = pki::read_file(env_.disk, path);
-  if (!text) return std::move(text).error().with_context("failed to read cluster.secretFile");
-  // Editors and secret stores disagree about a final newline.
-  secret_file_ = text->substr(0, text->find_last_not_of(" \t\r\n") + 1);
-  if (secret_file_.size() >= min_secret_file_bytes) return {};
-  return make_error(ErrorCode::invalid, Subject::config,
-                    "cluster.secretFile " + path + " must contain at least " + std::to_string(min_secret_file_bytes) +
-                        " bytes; create it with: openssl rand -hex 32");
+  HANSA_TRY(secret_file_.current, read_cluster_secret(env_.disk, "cluster.secretFile", path));
+  if (const std::string& accepted = config_.cluster.accepted_secret_file; !accepted.empty()) {
+    HANSA_TRY(secret_file_.accepted, read_cluster_secret(env_.disk, "cluster.acceptedSecretFile", accepted));
+  }
+  return {};
 }
 
 // On the client port, http.tls decides whether peers use TLS, and cluster.tls says whom they trust and what they
@@ -104,7 +112,7 @@ void BucketBootstrap::configure(node::Ports& ports, node::Options& options) {
   node::BucketOptions& bucket = *options.bucket;
   bucket.node = id_;
   bucket.secret_file = secret_file_;
-  bucket.on_secret = [peers = peers_.get()](const std::string& secret) { peers->set_secret(secret); };
+  bucket.on_secret = [peers = peers_.get()](const KeyRing& secret) { peers->set_secret(secret); };
   bucket.on_activity = hooks_.on_activity;
   bucket.log.on_stop = hooks_.on_fatal_error;
 }

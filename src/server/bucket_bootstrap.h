@@ -58,7 +58,7 @@ class BucketBootstrap final : public MemberBootstrap {
   const std::map<std::string, std::string> rules_;  // Startup values of the settings that all members must share.
   const std::string id_;
   OwnAddress address_;
-  std::string secret_file_;
+  KeyRing secret_file_;
   std::string loaded_;       // The fingerprints of the certificates in use.
   std::uint64_t issue_ = 0;  // Incremented when they change.
   std::unique_ptr<BucketConnection> connection_;

@@ -84,7 +84,8 @@ Result<std::unique_ptr<ClusterBootstrap>> ClusterBootstrap::open(ClusterEnvironm
   if (parts->directory_) {
     parts->secret_ = parts->directory_->secret;
   } else if (!config.cluster.hash_key.empty()) {
-    parts->secret_ = crypto::hmac_sha256_hex(config.cluster.hash_key, "hansa cluster secret");
+    const auto secret_of = [](const std::string& key) { return crypto::hmac_sha256_hex(key, "hansa cluster secret"); };
+    parts->secret_ = KeyRing(config.cluster.hash_key, config.cluster.accepted_hash_key).derive(secret_of);
   } else {
     return make_error(ErrorCode::invalid, Subject::config,
                       "cluster.hashKey is missing; with an external etcd, members use it to authenticate each other");
@@ -325,8 +326,8 @@ Result<std::string> ClusterBootstrap::join_url() const {
   }
   HANSA_TRY(const auto ca, pki::read_file(env_.disk, pki::cluster_paths(config_.storage.root).ca));
   HANSA_TRY(const auto fingerprint, pki::ca_fingerprint(ca));
-  const auto token =
-      pki::make_join_token(secret_, fingerprint, token_generation, env_.clock.wall() + pki::join_token_lifetime);
+  const auto token = pki::make_join_token(secret_.current, fingerprint, token_generation,
+                                          env_.clock.wall() + pki::join_token_lifetime);
   return pki::join_url(config_.cluster.peer, token);
 }
 

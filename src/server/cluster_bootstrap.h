@@ -90,7 +90,7 @@ class ClusterBootstrap final : public MemberBootstrap {
   std::atomic<std::uint64_t> issue_ = 0;     // Incremented when the etcd client certificates change.
   node::Node* node_ = nullptr;               // Set by run().
   std::atomic<io::WallTime> last_snapshot_;  // The start of this process if there is no snapshot.
-  std::string secret_;
+  KeyRing secret_;
   bool addresses_checked_ = false;
   std::unique_ptr<meta::etcd::GrpcRuntime> runtime_;
   std::unique_ptr<managed_etcd::ManagedEtcd> etcd_;

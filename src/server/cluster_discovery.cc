@@ -43,9 +43,15 @@ Result<http::TlsFiles> write_temporary_certificate(const ClusterEnvironment& env
   return http::TlsFiles{.certificate = file, .key = file, .client_ca = {}};
 }
 
-io::Task<Result<std::string>> reply_as_waiting_node(std::string secret, std::string query, pki::DiscoveryReply own) {
+// The reply is signed with the secret of the query, which may be the only one that its sender has.
+Result<std::string> reply_with_either(const KeyRing& secrets, std::string_view query,
+                                      const pki::DiscoveryReply& reply) {
+  return secrets.verify([&](const std::string& secret) { return pki::reply_to_discovery(secret, query, reply); });
+}
+
+io::Task<Result<std::string>> reply_as_waiting_node(KeyRing secret, std::string query, pki::DiscoveryReply own) {
   if (!pki::is_discovery_query(query)) co_return make_error(ErrorCode::unavailable, "this node is in no cluster yet");
-  co_return pki::reply_to_discovery(secret, query, own);
+  co_return reply_with_either(secret, query, own);
 }
 
 // The listener and the client of a node that is in no cluster. The listener must be closed before the node joins or
@@ -107,7 +113,7 @@ class WaitingNode {
   }
 
   io::Task<void> query(pki::DiscoveredNode* node) {
-    const std::string& secret = config_.cluster.discovery->secret;
+    const std::string& secret = config_.cluster.discovery->secret.current;
     const std::string nonce = env_.random.hex(discovery_nonce_bytes);
     auto call = peer::call_join(*client_, node->address, {}, pki::make_discovery_query(secret, nonce));
     const auto message = co_await io::with_deadline(discovery_timeout, std::move(call));
@@ -165,7 +171,7 @@ Result<void> discover_cluster(const ClusterEnvironment& environment, const confi
     }
     HANSA_CHECK(may_join);
     for (const auto& member : step.members) {
-      const auto url = join_url_of(member, discovery.secret, environment.clock.wall());
+      const auto url = join_url_of(member, discovery.secret.current, environment.clock.wall());
       HANSA_TRY(const bool joined, try_to_join(environment, config, identity.node, url, stop));
       if (joined) return {};
     }
@@ -179,7 +185,7 @@ Result<std::string> reply_as_member(io::Disk& disk, const config::Config& config
   pki::DiscoveryReply reply = own_reply(config, DiscoveryState::member);
   HANSA_TRY(const auto ca, pki::read_file(disk, pki::cluster_paths(config.storage.root).ca));
   HANSA_TRY(reply.fingerprint, pki::ca_fingerprint(ca));
-  return pki::reply_to_discovery(config.cluster.discovery->secret, query, reply);
+  return reply_with_either(config.cluster.discovery->secret, query, reply);
 }
 
 }  // namespace hansa::server

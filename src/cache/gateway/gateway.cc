@@ -114,7 +114,7 @@ Result<void> Gateway::add_grant(const http::Request& request, const Credential& 
     grant.registry = request.query.get("ns").value_or("");
     grant.via = field_of(request.headers, "Hansa-Via");
   }
-  response.headers.add(std::string(grant_header), sign_grant(grant, options_.secret));
+  response.headers.add(std::string(grant_header), sign_grant(grant, options_.secret.current));
   return {};
 }
 
@@ -129,8 +129,10 @@ Gateway::Answer Gateway::heartbeat(const http::Request& request, const Credentia
 }
 
 Gateway::Answer Gateway::granted_blob(const http::Request& request, const Credential& credential) {
-  HANSA_CO_TRY(const Grant grant, verify_grant(field_of(request.headers, grant_header), options_.secret,
-                                               credential.site, ports_.clock.wall()));
+  const auto verify_with = [&](const std::string& secret) {
+    return verify_grant(field_of(request.headers, grant_header), secret, credential.site, ports_.clock.wall());
+  };
+  HANSA_CO_TRY(const Grant grant, options_.secret.verify(verify_with));
   registry::BlobPull pull;
   pull.check_only = request.method == http::Method::head;
   pull.offset = http::parse_decimal(request.query.get("offset").value_or("")).value_or(0);

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "accounts/cache_credentials.h"
+#include "base/key_ring.h"
 #include "base/mutex.h"
 #include "cache/gateway/shared_roster.h"
 #include "http/server/server.h"
@@ -27,7 +28,7 @@ class Gateway {
     io::Clock& clock;
   };
   struct Options {
-    std::string secret;        // Signs grants. The same on all store nodes.
+    KeyRing secret;            // Signs grants. The same on all store nodes.
     std::string external_url;  // http.externalUrl, or empty.
   };
   Gateway(Ports ports, Options options) : ports_(ports), options_(std::move(options)) {}

@@ -20,17 +20,27 @@ std::string secret_file_of(const NodeRecord& node) {
   return found == node.settings.end() ? std::string(no_secret_file) : found->second;
 }
 
+bool accepts_secret_file(const NodeRecord& node, const std::string& fingerprint) {
+  const auto accepted = node.settings.find(std::string(accepted_secret_file_rule));
+  return secret_file_of(node) == fingerprint || (accepted != node.settings.end() && accepted->second == fingerprint);
+}
+
 Result<void> check_same_secret_file(const NodeRecord& own, const Member& other) {
   const std::string mine = secret_file_of(own);
   const std::string theirs = secret_file_of(other.record);
-  if (mine == theirs) return {};
+  if (accepts_secret_file(own, theirs) && accepts_secret_file(other.record, mine)) return {};
   const std::string member = "the member at " + other.record.addresses.peer;
-  std::string problem = "cluster.secretFile has other content than on " + member;
-  if (mine == no_secret_file) problem = "cluster.secretFile is not set, but it is on " + member;
-  if (theirs == no_secret_file) problem = "cluster.secretFile is set, but not on " + member;
+  if (mine != no_secret_file && theirs != no_secret_file) {
+    return make_error(ErrorCode::denied, Subject::config,
+                      "cluster.secretFile has other content than on " + member +
+                          "; give all nodes the same file. To change it, restart the nodes one by one with the new "
+                          "secret in cluster.acceptedSecretFile, and then once more with the two files swapped");
+  }
+  const std::string problem = mine == no_secret_file ? "cluster.secretFile is not set, but it is on " + member
+                                                     : "cluster.secretFile is set, but not on " + member;
   return make_error(ErrorCode::denied, Subject::config,
                     problem +
-                        "; give all nodes the same file. To add or change the file, stop all nodes first, and wait "
+                        "; give all nodes the same file. To add or remove the file, stop all nodes first, and wait "
                         "two minutes if one of them was killed");
 }
 

@@ -14,6 +14,8 @@ namespace hansa::catalog {
 // The entry of NodeRecord::settings that identifies the node's cluster.secretFile. It is "none" without a file.
 inline constexpr std::string_view secret_file_rule = "cluster.secretFile";
 inline constexpr std::string_view no_secret_file = "none";
+// The same for cluster.acceptedSecretFile. The entry is absent without that file.
+inline constexpr std::string_view accepted_secret_file_rule = "cluster.acceptedSecretFile";
 inline constexpr std::size_t max_replaced_nodes = 20;  // Per registration.
 inline constexpr std::size_t max_former_nodes = 100;   // Per call of former_nodes(), so that one commit removes them.
 
@@ -24,8 +26,8 @@ Result<Plan> plan_bucket_bootstrap(const Planning& planning, BucketClusterRecord
 // live one registers again with `keep`, so two nodes never keep removing each other.
 enum class SameAddress : std::uint8_t { replace, keep };
 
-// Writes node/<id> and alive/<id> under `lease`. Fails with ErrorCode::denied if another registered node has a
-// different secret_file_rule, because the two could not authenticate each other.
+// Writes node/<id> and alive/<id> under `lease`. Fails with ErrorCode::denied unless this node and each registered one
+// accept the secret with which the other signs.
 Result<Plan> plan_register(const Planning& planning, std::string_view id, NodeRecord node, meta::LeaseId lease,
                            SameAddress same_address);
 

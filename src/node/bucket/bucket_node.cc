@@ -68,12 +68,17 @@ io::Task<Result<void>> BucketNode::open_cluster() {
   if (!exists || !bucket.member) HANSA_CO_CHECK(co_await join_log());
   HANSA_CO_TRY(const auto cluster, co_await open_cluster_record(ports_, *catalog_, cluster_id(),
                                                                 maintenance::tick_length(maintenance_options())));
-  secret_ = cluster_secret(cluster, bucket.secret_file);
+  secret_ = bucket.secret_file.derive([&cluster](const std::string& file) { return cluster_secret(cluster, file); });
+  lasting_secret_ = cluster_secret(cluster, "");
   if (!bucket.member) co_return Result<void>{};
   if (bucket.on_secret) bucket.on_secret(secret_);
   catalog::NodeRecord record = node_record();
   record.boot = bucket.node;
-  record.settings[std::string(catalog::secret_file_rule)] = secret_file_fingerprint(cluster, bucket.secret_file);
+  record.settings[std::string(catalog::secret_file_rule)] =
+      secret_file_fingerprint(cluster, bucket.secret_file.current);
+  if (const std::string& accepted = bucket.secret_file.accepted; !accepted.empty()) {
+    record.settings[std::string(catalog::accepted_secret_file_rule)] = secret_file_fingerprint(cluster, accepted);
+  }
   HANSA_CO_TRY(group_, PeerGroup::open({.ports = ports_,
                                         .options = options_,
                                         .store = *store_,

@@ -28,7 +28,8 @@ class BucketNode final : public NodeBase {
     if (read_leases_) read_leases_->begin_shutdown();
   }
   io::Task<void> stop() override;
-  std::string secret() const override { return secret_; }
+  KeyRing secret() const override { return secret_; }
+  std::string lasting_secret() const override { return lasting_secret_; }
   meta::MetadataStore& metadata() override { return *store_; }
   void set_metadata_endpoints(std::vector<meta::etcd::ChannelSettings> endpoints) override {
     if (etcd_store_ != nullptr) etcd_store_->set_endpoints(std::move(endpoints));
@@ -68,7 +69,8 @@ class BucketNode final : public NodeBase {
   std::unique_ptr<meta::ReplicatedStore> store_;
   meta::log::Store* log_store_ = nullptr;  // One of these two points to store_.
   meta::etcd::Store* etcd_store_ = nullptr;
-  std::string secret_;
+  KeyRing secret_;
+  std::string lasting_secret_;
   std::unique_ptr<PeerGroup> group_;  // Null unless BucketOptions::member is set.
   std::deque<RetryingStore> upload_stores_;
   std::unique_ptr<bucket::Storage> storage_;

@@ -63,7 +63,7 @@ class StatelessNodes : public ::testing::Test {
   T run(io::Task<T> task) {
     return sim::run(world, executor, std::move(task));
   }
-  Result<Pod*> try_start(const std::string& host, const std::string& secret_file = "") {
+  Result<Pod*> try_start(const std::string& host, const KeyRing& secret_file = {}) {
     Pod& pod = pods.emplace_back(world, network, executor, "n" + std::to_string(pods.size()));
     pod.log = std::make_unique<PodLog>(bucket, pod.cut_off);
     Ports ports{.disk = pod.disk, .clock = pod.clock, .random = pod.random, .executor = executor, .log = log};
@@ -83,7 +83,7 @@ class StatelessNodes : public ::testing::Test {
     HANSA_TRY(pod.node, run(Node::start(ports, std::move(options))));
     return &pod;
   }
-  Pod& start(const std::string& host, const std::string& secret_file = "") {
+  Pod& start(const std::string& host, const KeyRing& secret_file = {}) {
     const auto pod = try_start(host, secret_file);
     EXPECT_TRUE(pod) << describe(pod.error());
     return *pod.value();
@@ -129,7 +129,7 @@ class StatelessNodes : public ::testing::Test {
 TEST_F(StatelessNodes, NewNodeWithAnEmptyDiskServesWhatAKilledOneAcknowledged) {
   Pod& first = start("a");
   push(first);
-  const std::string secret = first.node->secret();
+  const KeyRing secret = first.node->secret();
   kill(first);
   Pod& second = start("a");
   EXPECT_EQ(pull(second), body);
@@ -193,11 +193,23 @@ TEST_F(StatelessNodes, NodeStaysReadyDuringAnOutageAndRegistersAgain) {
 
 TEST_F(StatelessNodes, OtherSecretFileIsRefusedUntilAllNodesHaveStopped) {
   Pod& a = start("a", "first secret");
-  const std::string secret = a.node->secret();
+  const KeyRing secret = a.node->secret();
   EXPECT_THAT(try_start("b", "second secret").error().message, HasSubstr("cluster.secretFile has other content"));
   EXPECT_THAT(try_start("b").error().message, HasSubstr("cluster.secretFile is not set"));
   stop(a);
   EXPECT_NE(start("b", "second secret").node->secret(), secret);
+}
+
+TEST_F(StatelessNodes, NodeRegistersOnlyIfBothSidesAcceptTheSecretOfTheOther) {
+  Pod& a = start("a", "old");
+  EXPECT_THAT(try_start("b", KeyRing("new", "old")).error().message, HasSubstr("cluster.acceptedSecretFile"));
+  Pod& b = start("b", KeyRing("old", "new"));
+  stop(a);
+  EXPECT_FALSE(try_start("c", "new"));
+  start("c", KeyRing("new", "old"));
+  stop(b);
+  start("d", "new");
+  EXPECT_FALSE(try_start("e", KeyRing("old", "new")));
 }
 
 TEST_F(StatelessNodes, ContentWithoutMetadataIsNoNewRegistry) {

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/key_ring.h"
 #include "io/random.h"
 #include "registry/registry.h"
 
@@ -19,7 +20,7 @@ namespace hansa::registry {
 class SessionIds {
  public:
   // `node` is this node's id, or empty on a single node.
-  SessionIds(std::string secret, std::string node) : secret_(std::move(secret)), node_(std::move(node)) {}
+  SessionIds(KeyRing secret, std::string node) : secret_(std::move(secret)), node_(std::move(node)) {}
 
   std::string make(io::Random& random, const oci::RepositoryName& repository, std::string_view user,
                    oci::Algorithm algorithm) const;
@@ -33,9 +34,7 @@ class SessionIds {
                                        std::string_view id) const;
 
  private:
-  std::string mac(const oci::RepositoryName& repository, std::string_view user, std::string_view prefix) const;
-
-  std::string secret_;
+  KeyRing secret_;
   std::string node_;
 };
 

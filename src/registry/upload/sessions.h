@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "base/key_ring.h"
 #include "base/mutex.h"
 #include "base/per_client_quota.h"
 #include "io/log_rate_limiter.h"
@@ -30,7 +31,7 @@
 namespace hansa::registry {
 
 struct SessionOptions {
-  std::string secret;  // The MAC key. If it changes at a restart, the open sessions become invalid.
+  KeyRing secret;  // The MAC key. If it changes at a restart, the open sessions become invalid.
   // This node's id, or empty on a single node. It is part of each session id, so it may contain only [A-Za-z0-9_-].
   std::string node;
   std::size_t max_open = default_uploads;
