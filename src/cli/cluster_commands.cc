@@ -1,4 +1,5 @@
 #include "cli/cluster_commands.h"
+#include "server/cluster_discovery.h"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -298,6 +299,14 @@ int show_may_stop(const ClusterArguments& arguments, const config::Config& confi
   return may ? 0 : command_failed;
 }
 
+int check_update(const config::Config& config) {
+  if (!config.cluster.discovery) return fail(make_error(ErrorCode::invalid, "check-update needs cluster.discovery"));
+  const auto note = server::check_cluster_update(config);
+  if (!note) return fail(note.error());
+  std::printf("%s\n", note->c_str());
+  return 0;
+}
+
 int run_init(const ClusterArguments& arguments, const config::Config& config) {
   const auto created = init_cluster(config);
   if (!created) return fail(created.error());
@@ -362,6 +371,8 @@ CLI::App* add_cluster_commands(CLI::App& app, ClusterArguments& out) {
   out.forget = add("forget", "Remove a member that is permanently lost", forget_help);
   out.forget->add_flag("--discard-blobs", out.discard_blobs, "Accept the loss of blobs that no live member has");
   out.may_stop = add("may-stop", "Check whether a member can be stopped safely now", may_stop_help);
+  out.check_update = cluster->add_subcommand("check-update", "Ask the members whether a configuration may be applied");
+  out.check_update->footer(check_update_help)->add_option("CONFIG", out.config, "The new configuration")->required();
   out.token = add("token", "Print a join URL that is valid for one day", token_help);
   out.clear_alarm = add("clear-alarm", "Clear the metadata alarm and resume garbage collection", clear_alarm_help);
   out.recover = add("recover", "Continue from this voter after the etcd quorum is permanently lost", recover_help);
@@ -407,6 +418,7 @@ int run_cluster_command(ClusterArguments arguments) {
     return print_notes(recover_cluster(*config, {.discard_newer = arguments.discard_newer}));
   if (arguments.status->parsed()) return show_status(arguments, *config);
   if (arguments.may_stop->parsed()) return show_may_stop(arguments, *config);
+  if (arguments.check_update->parsed()) return check_update(*config);
   if (arguments.drain->parsed()) return show_answer(*config, "cluster drain " + arguments.member);
   if (arguments.undrain->parsed()) return show_answer(*config, "cluster undrain " + arguments.member);
   if (arguments.forget->parsed()) return forget_member(arguments, *config);

@@ -17,6 +17,7 @@ struct ClusterArguments {
   CLI::App* undrain = nullptr;
   CLI::App* forget = nullptr;
   CLI::App* may_stop = nullptr;
+  CLI::App* check_update = nullptr;
   CLI::App* token = nullptr;
   CLI::App* clear_alarm = nullptr;
   CLI::App* recover = nullptr;

@@ -195,6 +195,13 @@ Examples:
   hansa cluster may-stop config.json && systemctl restart hansa
   hansa cluster may-stop node3.example config.json)";
 
+inline constexpr const char* check_update_help =
+    R"(It runs on any machine that reaches cluster.discovery.nodes. It fails if that list lacks a member, or if the last
+member in it may not stop now. The Helm chart runs it before an upgrade or a rollback.
+
+Example:
+  hansa cluster check-update new-config.json)";
+
 inline constexpr const char* replicas_help =
     R"(The cluster keeps serving while it copies or removes blobs; `hansa cluster status` shows the progress.
 If all members have cluster.replicas in their configuration, change it there instead.

@@ -11,12 +11,15 @@
 //
 //   discover NONCE MAC
 //   discovered NONCE STATE ADDRESS FIRST [FINGERPRINT] MAC
+//   members NONCE MAC
+//   listed NONCE LINES MAC   where each line is "ADDRESS REASON" and ends with a line break
 namespace hansa::pki {
 namespace {
 
 using NodeState = DiscoveryReply::State;
 
 constexpr std::string_view query_opening = "discover ";
+constexpr std::string_view members_opening = "members ";
 constexpr std::array<std::string_view, 3> state_names{"fresh", "former-member", "member"};
 
 std::string discovery_mac(std::string_view secret, std::string_view words) {
@@ -37,6 +40,10 @@ std::optional<std::string> without_mac(std::string_view secret, std::string_view
 
 std::string reply_opening(std::string_view nonce) {
   return "discovered " + std::string(nonce) + " ";
+}
+
+std::string list_opening(std::string_view nonce) {
+  return "listed " + std::string(nonce) + " ";
 }
 
 Error different_secret() {
@@ -111,6 +118,59 @@ DiscoveryStep plan_discovery(const DiscoveryReply& own, const std::vector<Discov
   if (own.address == own.first) return {.kind = DiscoveryStep::Kind::create};
   wait_for(own.first, "it has not created the cluster yet");
   return step;
+}
+
+std::string make_members_query(std::string_view secret, std::string_view nonce) {
+  return with_mac(secret, std::string(members_opening) + std::string(nonce));
+}
+
+bool is_members_query(std::string_view message) {
+  return message.starts_with(members_opening);
+}
+
+Result<std::string> reply_with_members(std::string_view secret, std::string_view query,
+                                       const std::vector<ListedMember>& members) {
+  const auto words = without_mac(secret, query);
+  if (!words || !is_members_query(*words)) return different_secret();
+  std::string text = list_opening(words->substr(members_opening.size()));
+  for (const ListedMember& member : members) text += member.address + " " + member.needed_for + "\n";
+  return with_mac(secret, text);
+}
+
+Result<std::vector<ListedMember>> read_members_reply(std::string_view secret, std::string_view nonce,
+                                                     std::string_view message) {
+  const auto words = without_mac(secret, message);
+  const std::string opening = list_opening(nonce);
+  if (!words || !words->starts_with(opening)) return different_secret();
+  std::istringstream lines(words->substr(opening.size()));
+  std::vector<ListedMember> members;
+  for (ListedMember one; std::getline(lines, one.address, ' ') && std::getline(lines, one.needed_for);) {
+    members.push_back(one);
+  }
+  return members;
+}
+
+Result<void> check_update(const std::vector<std::string>& nodes, const std::vector<ListedMember>& members) {
+  std::string unlisted;
+  for (const ListedMember& member : members) {
+    if (std::ranges::count(nodes, member.address) > 0) continue;
+    unlisted += (unlisted.empty() ? "" : ", ") + member.address;
+  }
+  if (!unlisted.empty()) {
+    return make_error(ErrorCode::conflict,
+                      "the cluster has members that cluster.discovery.nodes lacks, and stopping them can lose blobs "
+                      "and the quorum: " +
+                          unlisted + ". Run `hansa cluster drain` for each live one, or `forget` for a lost one");
+  }
+  // A StatefulSet replaces its last pod first, even while an earlier one is down.
+  const auto last = std::ranges::find_first_of(nodes.rbegin(), nodes.rend(), members.begin(), members.end(), {}, {},
+                                               &ListedMember::address);
+  for (const ListedMember& member : members) {
+    if (member.address != *last || member.needed_for.empty()) continue;
+    return make_error(ErrorCode::conflict, "an update would restart " + member.address + " first, but " +
+                                               member.needed_for + ". Repair what `hansa cluster status` reports");
+  }
+  return {};
 }
 
 }  // namespace hansa::pki

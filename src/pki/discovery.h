@@ -55,4 +55,23 @@ struct DiscoveryStep {
 // A node that does not reply may be the last member of a cluster, so it always prevents a new one.
 DiscoveryStep plan_discovery(const DiscoveryReply& own, const std::vector<DiscoveredNode>& others);
 
+// A caller with the secret can also ask a member for the list of members, to check a new configuration against it.
+struct ListedMember {
+  std::string address;       // Its peer address.
+  std::string needed_for{};  // One line that says why it must not stop now, or empty.
+  bool operator==(const ListedMember&) const = default;
+};
+
+std::string make_members_query(std::string_view secret, std::string_view nonce);
+bool is_members_query(std::string_view message);
+// These two fail like their counterparts above.
+Result<std::string> reply_with_members(std::string_view secret, std::string_view query,
+                                       const std::vector<ListedMember>& members);
+Result<std::vector<ListedMember>> read_members_reply(std::string_view secret, std::string_view nonce,
+                                                     std::string_view message);
+
+// Decides whether an orchestrator may stop the members that `nodes` lacks, and restart the others from the last to the
+// first. Fails with conflict and advice for the operator if not.
+Result<void> check_update(const std::vector<std::string>& nodes, const std::vector<ListedMember>& members);
+
 }  // namespace hansa::pki

@@ -68,5 +68,23 @@ TEST(Discovery, AReplyNeedsTheSecretAndTheNonce) {
   }
 }
 
+TEST(MemberList, NeedsTheSecret) {
+  const std::vector<ListedMember> members{{"a:1", ""}, {"b:1", "etcd needs it"}, {"c:1", ""}};
+  const std::string query = make_members_query("secret", "n1");
+  const std::string message = reply_with_members("secret", query, members).value();
+  EXPECT_EQ(read_members_reply("secret", "n1", message).value(), members);
+  EXPECT_FALSE(read_members_reply("secret", "n2", message));
+  EXPECT_FALSE(reply_with_members("another", query, members));
+  EXPECT_FALSE(reply_with_members("secret", make_discovery_query("secret", "n1"), members));
+}
+
+TEST(MemberList, UpdateMustKeepAllMembersAndBeginWithOneThatMayStop) {
+  const std::vector<ListedMember> members{{"a:1", ""}, {"b:1", "etcd needs it"}};
+  EXPECT_TRUE(check_update({"b:1", "a:1"}, members));
+  EXPECT_TRUE(check_update({"a:1"}, {}));
+  EXPECT_TRUE(check_update({"a:1"}, members).error().message.contains("b:1. Run `hansa cluster drain`"));
+  EXPECT_TRUE(check_update({"a:1", "b:1", "new:1"}, members).error().message.contains("b:1 first, but etcd needs it"));
+}
+
 }  // namespace
 }  // namespace hansa::pki

@@ -15,6 +15,7 @@ constexpr io::Duration probe_timeout = 2 * echo_timeout;
 constexpr io::Duration address_retry_delay = std::chrono::seconds(1);
 // How long the check waits for the liveness leases of dead members to expire.
 constexpr io::Duration address_check_timeout = std::chrono::seconds(12);
+constexpr io::Duration cached_name_lifetime = std::chrono::seconds(60);  // Twice that of CoreDNS in Kubernetes.
 constexpr io::Duration roster_log_interval = std::chrono::seconds(5);
 constexpr int max_failed_probes = 3;
 constexpr std::size_t max_probed_addresses = 3;  // The peer address and the two ports of etcd.
@@ -132,8 +133,10 @@ io::Task<Result<bool>> AddressCheck::examine_until_decided() {
       co_return true;
     }
     if (objection->kind == Objection::Kind::failed_probe) ++failed_probes;
-    const bool timed_out = ports_.clock.monotonic() - began > address_check_timeout;
-    if (objection->kind == Objection::Kind::certain || failed_probes == max_failed_probes || timed_out) {
+    const io::Duration waited = ports_.clock.monotonic() - began;
+    const bool exhausted = unattended_ ? waited > cached_name_lifetime
+                                       : failed_probes == max_failed_probes || waited > address_check_timeout;
+    if (objection->kind == Objection::Kind::certain || exhausted) {
       co_return make_error(ErrorCode::conflict, Subject::config,
                            "the cluster refuses this node's addresses: " + objection->reason);
     }

@@ -33,9 +33,10 @@ class AddressCheck {
     Logger& log;
     peer::HttpPeers& peers;
   };
-  // `listen` is the address that the peer listener binds.
-  AddressCheck(Ports ports, RosterQuery query, std::string listen)
-      : ports_(ports), query_(std::move(query)), listen_(std::move(listen)) {}
+  // `listen` is the address that the peer listener binds. With `unattended`, the check waits a minute for members
+  // that cannot reach this node, because their name server may still have cached the address of its predecessor.
+  AddressCheck(Ports ports, RosterQuery query, std::string listen, bool unattended)
+      : ports_(ports), query_(std::move(query)), listen_(std::move(listen)), unattended_(unattended) {}
 
   // Returns true if the addresses are acceptable, and false if etcd did not respond. Fails with ErrorCode::conflict and
   // the reason if they are refused.
@@ -67,6 +68,7 @@ class AddressCheck {
   const Ports ports_;
   const RosterQuery query_;
   const std::string listen_;
+  const bool unattended_;
   std::vector<Target> targets_;
   std::vector<std::unique_ptr<http::Server>> listeners_;  // They answer on etcd's ports during the check.
   std::string etcd_error_;                                // Why etcd last failed to respond.

@@ -164,7 +164,7 @@ AddressCheck ClusterBootstrap::make_address_check() const {
                     .channels = runtime_->channels(),
                     .maintenance = runtime_->maintenance()};
   return AddressCheck({.disk = env_.disk, .clock = env_.clock, .loops = env_.loops, .log = env_.log, .peers = *peers_},
-                      std::move(query), peer_listen_address(config_));
+                      std::move(query), peer_listen_address(config_), config_.cluster.discovery.has_value());
 }
 
 // If etcd does not respond, it may need this node's voter. The check then runs later, through ClusterOptions::admit.
@@ -336,6 +336,13 @@ io::Task<Result<std::string>> ClusterBootstrap::handle_join(std::string text, st
     co_return make_error(ErrorCode::unsupported, Subject::request,
                          "this cluster uses an external etcd and does not accept join URLs");
   }
+  if (pki::is_members_query(text)) {
+    HANSA_CO_CHECK(list_members(config_, text, "{}"));  // A stranger must not cause the work of a status.
+    node::Node* const node = node_;
+    if (node == nullptr) co_return make_error(ErrorCode::unavailable, "this member is starting");
+    HANSA_CO_TRY(const std::string status, co_await node->cluster_status());
+    co_return list_members(config_, text, status);
+  }
   if (pki::is_discovery_query(text)) {
     auto reply = [this, &text] { return reply_as_member(env_.disk, config_, text); };
     co_return co_await io::blocking(io::Pool::auth, std::move(reply));
@@ -408,7 +415,7 @@ Result<void> ClusterBootstrap::refresh() {
   if (etcd_) {
     etcd_->renew_channels();
   } else {
-    node_->set_metadata_endpoints(options().endpoints);
+    node_.load()->set_metadata_endpoints(options().endpoints);
   }
   loaded_ = std::move(now);
   record_cluster_certificates(env_.certificates, config_, directory_ && directory_->managed);

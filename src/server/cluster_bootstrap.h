@@ -88,7 +88,7 @@ class ClusterBootstrap final : public MemberBootstrap {
   Mutex directory_mutex_;                    // Protects directory_->endpoints, the only part that changes after open().
   std::string loaded_;                       // fingerprints() of the certificates in use.
   std::atomic<std::uint64_t> issue_ = 0;     // Incremented when the etcd client certificates change.
-  node::Node* node_ = nullptr;               // Set by run().
+  std::atomic<node::Node*> node_ = nullptr;  // Set by run().
   std::atomic<io::WallTime> last_snapshot_;  // The start of this process if there is no snapshot.
   KeyRing secret_;
   bool addresses_checked_ = false;

@@ -1,9 +1,11 @@
 #include "server/cluster_discovery.h"
 
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
 
+#include "cloud/json_fields.h"
 #include "io/log_rate_limiter.h"
 #include "io/scope.h"
 #include "io/wait.h"
@@ -23,6 +25,9 @@ constexpr io::Duration discovery_interval = std::chrono::milliseconds(500);
 constexpr io::Duration discovery_timeout = std::chrono::seconds(10);  // Includes the name resolution.
 constexpr io::Duration discovery_log_interval = std::chrono::seconds(10);
 constexpr std::size_t discovery_nonce_bytes = 16;
+constexpr io::Duration update_check_pause = std::chrono::seconds(2);
+constexpr int update_check_attempts = 15;
+constexpr std::size_t max_stop_reason = 300;  // Bytes. The list of 64 members must fit into a join response.
 
 using DiscoveryState = pki::DiscoveryReply::State;
 
@@ -152,6 +157,63 @@ pki::JoinUrl join_url_of(const pki::DiscoveryReply& member, const std::string& s
           .expiry = expiry};
 }
 
+// Asks the nodes of a configuration for their members.
+class UpdateCheck {
+ public:
+  UpdateCheck(http::Client& client, io::Random& random, const config::ClusterDiscovery& discovery)
+      : client_(client), random_(random), discovery_(discovery) {}
+
+  io::Task<void> run(Result<std::string>* out) {
+    for (int attempt = 1;; ++attempt) {
+      *out = co_await ask_all();
+      if (*out || attempt == update_check_attempts) co_return;
+      const auto slept = co_await io::sleep_for(update_check_pause);
+      if (!slept) co_return;
+    }
+  }
+
+ private:
+  using Members = Result<std::vector<pki::ListedMember>>;
+
+  // Any objection counts, because the view of one member may be behind.
+  io::Task<Result<std::string>> ask_all() {
+    std::vector<Members> answers(discovery_.nodes.size());
+    io::TaskContext& context = co_await io::current_context();
+    io::TaskScope scope(context.executor());
+    for (std::size_t i = 0; i < answers.size(); ++i) scope.spawn("list members", ask(discovery_.nodes[i], &answers[i]));
+    co_await scope.join();
+    bool answered = false;
+    for (const Members& members : answers) {
+      if (members) HANSA_CO_CHECK(pki::check_update(discovery_.nodes, *members));
+      answered = answered || members.has_value();
+    }
+    if (answered) co_return std::string("the cluster can take this update");
+    for (const Members& refusal : answers) {
+      if (refusal.error().code != ErrorCode::denied) continue;
+      co_return make_error(ErrorCode::denied,
+                           "the members do not accept this cluster.discovery.secret; to replace the secret, first "
+                           "give them the new one as cluster.discovery.acceptedSecret");
+    }
+    co_return "no member answers, so the update stops nothing that runs: " + answers.front().error().message;
+  }
+
+  io::Task<void> ask(std::string address, Members* out) {
+    const std::string nonce = random_.hex(discovery_nonce_bytes);
+    const std::string& secret = discovery_.secret.current;
+    auto call = peer::call_join(client_, std::move(address), {}, pki::make_members_query(secret, nonce));
+    const auto message = co_await io::with_deadline(discovery_timeout, std::move(call));
+    if (message) {
+      *out = pki::read_members_reply(secret, nonce, *message);
+    } else {
+      *out = message.error();
+    }
+  }
+
+  http::Client& client_;
+  io::Random& random_;
+  const config::ClusterDiscovery& discovery_;
+};
+
 }  // namespace
 
 Result<void> discover_cluster(const ClusterEnvironment& environment, const config::Config& config,
@@ -186,6 +248,33 @@ Result<std::string> reply_as_member(io::Disk& disk, const config::Config& config
   HANSA_TRY(const auto ca, pki::read_file(disk, pki::cluster_paths(config.storage.root).ca));
   HANSA_TRY(reply.fingerprint, pki::ca_fingerprint(ca));
   return reply_with_either(config.cluster.discovery->secret, query, reply);
+}
+
+Result<std::string> list_members(const config::Config& config, std::string_view query, const std::string& status) {
+  if (!config.cluster.discovery) return make_error(ErrorCode::denied, "this member has no cluster.discovery");
+  const auto document = nlohmann::json::parse(status, nullptr, false);
+  // A cluster that is down has nothing left to protect, and an update may be its repair.
+  const bool down = cloud::json_text(document, "health") == "down";
+  std::vector<pki::ListedMember> members;
+  for (const nlohmann::json& member : cloud::json_member(document, "members")) {
+    members.push_back({.address = cloud::json_text(member, "peer")});
+    if (down || !member.value("alive", false)) continue;
+    members.back().needed_for = cloud::json_text(member, "may_stop_reason").substr(0, max_stop_reason);
+  }
+  return config.cluster.discovery->secret.verify(
+      [&](const std::string& secret) { return pki::reply_with_members(secret, query, members); });
+}
+
+Result<std::string> check_cluster_update(const config::Config& config) {
+  io::asio::EventLoops loops(1);
+  http::ClientOptions options;
+  options.tls.emplace().trust = http::ClientTls::Trust::any;  // The MAC authenticates the reply.
+  HANSA_TRY(const auto client, http::Client::make(loops, std::move(options)));
+  const auto random = io::asio::real_random();
+  UpdateCheck check(*client, *random, *config.cluster.discovery);
+  Result<std::string> note = make_error(ErrorCode::internal, "the check did not run");
+  io::asio::run_and_wait(loops.executor(0), check.run(&note));
+  return note;
 }
 
 }  // namespace hansa::server

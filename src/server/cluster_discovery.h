@@ -20,4 +20,13 @@ Result<void> discover_cluster(const ClusterEnvironment& environment, const confi
 // Returns a member's reply to a query. Fails with ErrorCode::denied if it does not have the query's secret. Blocks.
 Result<std::string> reply_as_member(io::Disk& disk, const config::Config& config, std::string_view query);
 
+// Returns a member's reply to a query for the members, given its status document. Fails with ErrorCode::denied if it
+// does not have the query's secret.
+Result<std::string> list_members(const config::Config& config, std::string_view query, const std::string& status);
+
+// Asks the listed nodes whether an orchestrator may apply `config` to the cluster (pki::check_update), and repeats that
+// for half a minute while they object. Returns a note for the operator, also if no member answers. Blocks.
+// REQUIRES: cluster.discovery is set.
+Result<std::string> check_cluster_update(const config::Config& config);
+
 }  // namespace hansa::server
