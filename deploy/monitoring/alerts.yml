@@ -11,7 +11,9 @@ groups:
           summary: 'Prometheus cannot scrape {{ $labels.instance }}.'
           runbook_url: docs/how-to/runbook.md#hansanodeunreachable
       - alert: HansaUnavailable
-        expr: count by (namespace, job) (up{job=~".*hansa.*"}) unless on (namespace, job) (hansa_ready == 1)
+        expr: |-
+          count by (namespace, job) (up{job=~".*hansa.*"})
+            unless on (namespace, job) (hansa_ready == 1 or hansa_cache_node_ready == 1)
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -213,3 +215,45 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has dropped events ({{ $labels.reason }}).'
           runbook_url: docs/how-to/runbook.md#hansaeventsdropped
+  - name: hansa-cache-nodes
+    rules:
+      - alert: HansaCacheNodeNotReady
+        expr: hansa_cache_node_ready == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The cache node {{ $labels.instance }} cannot reach the registry, or is refused by it.'
+          runbook_url: docs/how-to/runbook.md#hansacachenodenotready
+      - alert: HansaCacheNodeErrors
+        expr: |-
+          sum by (namespace, job) (rate(hansa_cache_node_requests_total{code=~"5.."}[5m]))
+            / sum by (namespace, job) (rate(hansa_cache_node_requests_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: 'More than 5% of the requests to the cache nodes of {{ $labels.job }} fail.'
+          runbook_url: docs/how-to/runbook.md#hansacachenodeerrors
+      - alert: HansaCachePeersFailing
+        expr: rate(hansa_cache_node_peer_failures_total[10m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The cache node {{ $labels.instance }} cannot fetch blobs from others of its site.'
+          runbook_url: docs/how-to/runbook.md#hansacachepeersfailing
+      - alert: HansaCacheDiskErrors
+        expr: increase(hansa_cache_node_disk_errors_total[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The disk of the cache node {{ $labels.instance }} is full or failing.'
+          runbook_url: docs/how-to/runbook.md#hansacachediskerrors
+      - alert: HansaCacheTooSmall
+        expr: |-
+          sum by (namespace, job) (increase(hansa_cache_node_fetched_bytes_total{source="store"}[1h]))
+            > sum by (namespace, job) (hansa_cache_node_limit_bytes)
+            and sum by (namespace, job) (increase(hansa_cache_node_evictions_total[1h])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The cache nodes of {{ $labels.job }} fetch more in an hour than they can hold.'
+          runbook_url: docs/how-to/runbook.md#hansacachetoosmall

@@ -525,3 +525,106 @@ tests:
       - {series: 'hansa_events_dropped_total{job="hansa",instance="a",sink="0",reason="overflow"}', values: 9+0x90}
     alert_rule_test:
       - {eval_time: 1h, alertname: HansaEventsDropped}
+  - name: HansaCacheNodeNotReady fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_ready{job="hansa",instance="a"}', values: 0+0x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaCacheNodeNotReady
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a}
+            exp_annotations:
+              summary: 'The cache node a cannot reach the registry, or is refused by it.'
+              runbook_url: docs/how-to/runbook.md#hansacachenodenotready
+  - name: HansaCacheNodeNotReady is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_ready{job="hansa",instance="a"}', values: 1+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaCacheNodeNotReady}
+  - name: HansaCacheNodeErrors fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_requests_total{job="hansa",instance="a",code="200"}', values: 0+100x90}
+      - {series: 'hansa_cache_node_requests_total{job="hansa",instance="a",code="503"}', values: 0+10x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaCacheNodeErrors
+        exp_alerts:
+          - exp_labels: {severity: critical, job: hansa}
+            exp_annotations:
+              summary: 'More than 5% of the requests to the cache nodes of hansa fail.'
+              runbook_url: docs/how-to/runbook.md#hansacachenodeerrors
+  - name: HansaCacheNodeErrors is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_requests_total{job="hansa",instance="a",code="200"}', values: 0+100x90}
+      - {series: 'hansa_cache_node_requests_total{job="hansa",instance="a",code="503"}', values: 0+1x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaCacheNodeErrors}
+  - name: HansaCachePeersFailing fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_peer_failures_total{job="hansa",instance="a"}', values: 0+1x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaCachePeersFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a}
+            exp_annotations:
+              summary: 'The cache node a cannot fetch blobs from others of its site.'
+              runbook_url: docs/how-to/runbook.md#hansacachepeersfailing
+  - name: HansaCachePeersFailing is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_peer_failures_total{job="hansa",instance="a"}', values: 5+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaCachePeersFailing}
+  - name: HansaCacheDiskErrors fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_disk_errors_total{job="hansa",instance="a"}', values: 0+0x40 2+0x50}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaCacheDiskErrors
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa, instance: a}
+            exp_annotations:
+              summary: 'The disk of the cache node a is full or failing.'
+              runbook_url: docs/how-to/runbook.md#hansacachediskerrors
+  - name: HansaCacheDiskErrors is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_disk_errors_total{job="hansa",instance="a"}', values: 2+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaCacheDiskErrors}
+  - name: HansaCacheTooSmall fires
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_fetched_bytes_total{job="hansa",instance="a",source="store"}', values: 0+100x90}
+      - {series: 'hansa_cache_node_limit_bytes{job="hansa",instance="a"}', values: 1000+0x90}
+      - {series: 'hansa_cache_node_evictions_total{job="hansa",instance="a"}', values: 0+1x90}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: HansaCacheTooSmall
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hansa}
+            exp_annotations:
+              summary: 'The cache nodes of hansa fetch more in an hour than they can hold.'
+              runbook_url: docs/how-to/runbook.md#hansacachetoosmall
+  - name: HansaCacheTooSmall is silent
+    interval: 1m
+    input_series:
+      - {series: 'hansa_cache_node_fetched_bytes_total{job="hansa",instance="a",source="store"}', values: 0+10x90}
+      - {series: 'hansa_cache_node_limit_bytes{job="hansa",instance="a"}', values: 1000+0x90}
+      - {series: 'hansa_cache_node_evictions_total{job="hansa",instance="a"}', values: 0+1x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaCacheTooSmall}
+  - name: HansaUnavailable is silent for a ready cache node
+    interval: 1m
+    input_series:
+      - {series: 'up{job="hansa",instance="a"}', values: 1+0x90}
+      - {series: 'hansa_cache_node_ready{job="hansa",instance="a"}', values: 1+0x90}
+    alert_rule_test:
+      - {eval_time: 1h, alertname: HansaUnavailable}

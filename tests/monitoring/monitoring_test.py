@@ -7,6 +7,7 @@ import re
 import pytest
 import yaml
 
+import cache_testing
 import cluster_testing as ct
 import event_sinks
 import hansa_testing as ht
@@ -104,7 +105,7 @@ class Alerts(ht.TestCase):
 @pytest.mark.slow
 class RealMetrics(ht.TestCase):
     def test_every_metric_of_the_dashboard_and_the_alerts_exists(self):
-        """A disk cluster and a node on a bucket, with all features between them, export every metric."""
+        """A disk cluster, a node on a bucket and a cache node, with all features between them, export every metric."""
         require_prometheus()
         stack = self.enterContext(contextlib.ExitStack())
         disks = mt.Deployment(stack, self.directory / 'disks', 'disks', nodes=1)
@@ -116,7 +117,10 @@ class RealMetrics(ht.TestCase):
         bucket = mt.Deployment(stack, self.directory / 'bucket', 'bucket', features, nodes=1)
         ct.Node(disks.urls[0], mt.SECONDS).push_image('app', 'v1')
         mt.pull(bucket.urls[0], 'app', 'v1')
-        prometheus = Prometheus(stack, self.directory, disks.urls + bucket.urls)
+        credential = cache_testing.create(disks.config_files[0], 'site')
+        cache = stack.enter_context(cache_testing.CacheNode(self.directory / 'cache', credential))
+        mt.pull(cache.url, 'app', 'v1')
+        prometheus = Prometheus(stack, self.directory, [*disks.urls, *bucket.urls, cache.url])
 
         expressions = QUERIES + [rule['expr'] for rule in RULES]
         missing = {name for text in expressions for name in re.findall(METRIC, text)}
