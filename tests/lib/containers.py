@@ -41,17 +41,21 @@ def code_blocks(guide, language):
 
 
 @contextlib.contextmanager
-def client_namespace():
-    """The sockets that this thread creates meanwhile belong to the clients' network."""
+def network_namespace(path):
+    """The sockets that this thread creates meanwhile belong to the network namespace that the file `path` names."""
     def enter(file):
         if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), CLONE_NEWNET):
             raise OSError(ctypes.get_errno(), 'setns')
-    with open('/proc/thread-self/ns/net') as own, open(f'/run/netns/{net.CLIENT}') as other:
+    with open('/proc/thread-self/ns/net') as own, open(path) as other:
         enter(other)
         try:
             yield
         finally:
             enter(own)
+
+
+def client_namespace():
+    return network_namespace(f'/run/netns/{net.CLIENT}')
 
 
 class Relay:

@@ -15,6 +15,7 @@ class Client(threading.Thread):
     def __init__(self, number, port, pause=0.0, part=50_000):
         super().__init__(daemon=True)
         self.repository, self.port, self.pause, self.part = f'rolling/r{number}-{part}', port, pause, part
+        self.url = f'http://127.0.0.1:{port}'
         self.rng, self.stopping, self.error = random.Random(number), threading.Event(), None
         self.done, self.slowest = 0, 0.0
 
@@ -28,7 +29,7 @@ class Client(threading.Thread):
 
     def expect(self, status, method, path, body=None, headers=None):
         began = time.monotonic()
-        node = ct.Node(f'http://127.0.0.1:{self.port}', 60.0)
+        node = ct.Node(self.url, 60.0)
         try:
             return node.expect(status, method, path, body, headers)
         finally:
