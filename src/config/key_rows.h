@@ -13,7 +13,7 @@ using enum State;
 
 extern const std::array<Key, 49> storage_rows;  // Includes the top-level, log and scheduler keys.
 extern const std::array<Key, 87> driver_rows;   // storageDriver and cacheDriver.
-extern const std::array<Key, 51> cluster_rows;
+extern const std::array<Key, 52> cluster_rows;
 extern const std::array<Key, 111> http_rows;
 extern const std::array<Key, 41> extension_rows;
 extern const std::array<Key, 19> scan_rows;

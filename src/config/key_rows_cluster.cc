@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 51> cluster_rows =
+const std::array<Key, 52> cluster_rows =
   {{
     {"cluster", object, built, "", "Settings for running several nodes as one registry"},
     {"cluster.node", object, built, "", "Addresses, zone and weight of this member"},

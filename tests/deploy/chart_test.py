@@ -27,8 +27,8 @@ EXTRAS = {'tls': {'existingSecret': 'tls'}, 'antiAffinity': 'preferred', 'imageP
 
 
 class Templates(ht.TestCase):
-    def test_lint_passes_in_both_modes(self):
-        for values in ({}, chart.guide_values('disk'), chart.guide_values('bucket')):
+    def test_lint_passes_in_all_modes(self):
+        for values in ({}, *map(chart.guide_values, ('disk', 'bucket', 'cache'))):
             chart.helm('lint', '--strict', f'--kube-version={chart.KUBERNETES_VERSION}', chart.CHART, values=values)
 
     def test_the_chart_and_the_compose_file_name_this_version(self):
@@ -44,6 +44,11 @@ class Templates(ht.TestCase):
                                 ({'config': {'http': {'port': 80}}}, 'config.http.port is set by the chart'),
                                 ({'disk': {'blobReplicas': 4}}, 'exceeds replicaCount'),
                                 ({'disk': {'blobReplicas': 1}}, 'blobReplicas'),
+                                ({'mode': 'cache'}, 'cache.existingSecret is missing'),
+                                ({'disk': {'scaleDownFrom': 3}}, 'set it to 0'),
+                                ({'clusterSecret': {'acceptedKey': 'secret'}}, 'equals clusterSecret.key'),
+                                ({'clusterSecret': {'existingSecret': ''}}, 'would generate new Secrets'),
+                                ({'logins': {'existingSecret': ''}}, 'would generate new Secrets'),
                                 ({'ingress': {'enabled': True}}, 'ingress.host is missing'),
                                 ({'monitoring': monitor, 'tls': {'existingSecret': 'a'}}, 'tlsConfig is missing')]:
             self.assertIn(message, chart.template(values, check=False).stderr)
@@ -57,8 +62,7 @@ class Templates(ht.TestCase):
     def test_replicas_change_without_a_restart_and_zones_come_from_a_label(self):
         disk = {'blobReplicas': 2, 'zoneLabel': 'topology.kubernetes.io/zone'}
         objects = chart.render({'disk': disk})
-        text, = [one['data']['config.json'] for (kind, _), one in objects.items() if kind == 'ConfigMap']
-        cluster = json.loads(text)['cluster']
+        cluster = json.loads(chart.config_map(objects)['data']['config.json'])['cluster']
         self.assertEqual((cluster['replicas'], cluster['node']['zone']), ('2', '${env:POD_ZONE}'))
         pod = chart.workload(objects)['spec']['template']
         self.assertIn({'name': 'POD_ZONE', 'valueFrom': {'fieldRef': {'fieldPath': f"metadata.labels['{disk['zoneLabel']}']"}}},
@@ -71,6 +75,15 @@ class Templates(ht.TestCase):
         self.assertNotIn('Secret', [kind for kind, _ in objects])
         volumes = chart.workload(objects)['spec']['template']['spec']['volumes']
         self.assertEqual([volume['secret']['secretName'] for volume in volumes if 'secret' in volume], ['one', 'two'])
+
+    def test_the_token_of_the_service_account_is_mounted_only_on_demand(self):
+        def sources(values):
+            volumes = chart.workload(chart.render(values))['spec']['template']['spec']['volumes']
+            return [kind for volume in volumes for source in volume.get('projected', {}).get('sources', []) for kind in source]
+        self.assertEqual(sources({}), ['configMap'])
+        for values in ({'serviceAccount': {'mountToken': True}},
+                       {'config': {'a': '/var/run/secrets/kubernetes.io/serviceaccount/token'}}):
+            self.assertEqual(sources(values), ['configMap', 'serviceAccountToken'])
 
     def test_the_alerts_and_the_dashboard_are_unchanged(self):
         objects, source = chart.render(chart.guide_values('disk')), ht.ROOT / 'deploy/monitoring'
@@ -142,6 +155,7 @@ class ApiServer(ht.TestCase):
     def install(self, namespace, values, check=True):
         return chart.helm('upgrade', '--install', 'hansa', chart.CHART, f'--namespace={namespace}', '--kubeconfig=/dev/null',
                           f'--kube-apiserver={self.url}', f'--kube-token={TOKEN}', f'--kube-ca-file={self.tls.ca}',
+                          '--no-hooks',  # No node would run them.
                           values=values, check=check)
 
     def generated_secrets(self, namespace):
@@ -149,8 +163,13 @@ class ApiServer(ht.TestCase):
                 for name in ('cluster', 'logins')]
 
     def check_pod(self, namespace, values):
-        """Creates a pod as the controller would, because the Pod Security level is enforced only for pods."""
-        workload = chart.workload(chart.render(values))
+        """Creates the pods as the controllers would, because the Pod Security level is enforced only for pods."""
+        objects = chart.render(values)
+        [job] = [one for (kind, _), one in objects.items() if kind == 'Job']
+        for workload in (chart.workload(objects), job):
+            self.check_template(namespace, workload)
+
+    def check_template(self, namespace, workload):
         pod = workload['spec']['template']
         pod['metadata']['name'] = 'hansa-0'
         for claim in workload['spec'].get('volumeClaimTemplates', []):
@@ -164,6 +183,7 @@ class ApiServer(ht.TestCase):
         for mode, other in (('disk', 'bucket'), ('bucket', 'disk')):
             labels = {'pod-security.kubernetes.io/enforce': 'restricted'}
             self.create('/api/v1/namespaces', {'metadata': {'name': mode, 'labels': labels}})
+            self.create(f'/api/v1/namespaces/{mode}/serviceaccounts', {'metadata': {'name': 'default'}})
             values = chart.guide_values(mode) | {'disk': {'storageClass': 'fast'}}
             installed = self.install(mode, values)
             self.assertIn('hansa cluster status', installed.stdout)

@@ -22,16 +22,18 @@ class ChartCase(containers.TestCase):
     """Does the work of the kubelet for `self.objects`."""
 
     def install(self, values, own_secrets=None):
-        """Like helm, keeps the Secrets of an earlier call."""
+        """Keeps the Secrets of an earlier call, and updates the configuration of the existing pods."""
         self.objects = chart.render(values)
         if not self.login:
-            self.secrets = {name: chart.secret_data(one) for (kind, name), one in self.objects.items() if kind == 'Secret'}
+            ht.htpasswd(self.directory / 'htpasswd', {'admin': 'a', 'prometheus': 'p'})
+            logins = {'htpasswd': (self.directory / 'htpasswd').read_text(), 'metrics-user': 'prometheus', 'metrics-password': 'p'}
+            self.secrets = {'hansa-cluster': {key: os.urandom(32).hex() for key in ('secret', 'next')}, 'hansa-logins': logins}
             self.secrets |= own_secrets or {}
-            self.login = 'admin:' + self.secrets['hansa-logins']['admin-password']
+            self.login = 'admin:a'
         self.spec = chart.workload(self.objects)['spec']['template']['spec']
         [self.container_spec] = self.spec['containers']
         for pod in self.containers:
-            pod.write(self.mounted_files())
+            pod.write({CONFIG: self.mounted_files()[CONFIG]})
 
     def mounted_files(self):
         files, volumes = {}, {volume['name']: volume for volume in self.spec['volumes']}
@@ -52,8 +54,13 @@ class ChartCase(containers.TestCase):
         for source in self.container_spec.get('envFrom', []):
             environment |= self.secrets[source['secretRef']['name']]
         for variable in self.container_spec['env']:
-            field = variable.get('valueFrom', {}).get('fieldRef', {}).get('fieldPath')
-            environment[variable['name']] = {'metadata.name': name}[field] if field else variable['value']
+            source = variable.get('valueFrom', {})
+            if reference := source.get('configMapKeyRef'):
+                environment[variable['name']] = self.objects['ConfigMap', reference['name']]['data'][reference['key']]
+            elif field := source.get('fieldRef'):
+                environment[variable['name']] = {'metadata.name': name}[field['fieldPath']]
+            else:
+                environment[variable['name']] = variable['value']
         [volume] = [mount['mountPath'] for mount in self.container_spec['volumeMounts'] if not mount.get('readOnly')]
         return self.container(f'{name}.{service["metadata"]["name"]}.registry.svc.cluster.local',
                               self.container_spec['args'], self.mounted_files(), environment, volume)
@@ -83,7 +90,7 @@ class OnDisks(ChartCase):
         self.assertIsNone(self.cluster_id(pod))
 
     def test_the_pods_form_one_cluster_and_keep_it(self):
-        values = chart.guide_values('disk')
+        values = chart.guide_values('disk') | {'clusterSecret': {'acceptedKey': 'next'}}
         self.install(values)
         pods = first, second, third = [self.pod(f'hansa-{number}') for number in range(3)]
         third.start()
@@ -118,15 +125,21 @@ class OnDisks(ChartCase):
         self.wait_for_command(second, 'cluster', 'forget', lost, CONFIG)
         self.wait_healthy(pods)
 
-        self.install(values | {'replicaCount': 4})
+        # The new pod is a step ahead in the rotation of the secret.
+        three_pods = self.mounted_files()[CONFIG]
+        self.install(values | {'replicaCount': 4, 'clusterSecret': {'key': 'next', 'acceptedKey': 'secret'}})
         fourth = self.pod('hansa-3')
         fourth.start()
         self.wait_healthy([*pods, fourth])
         digest = self.push(fourth, 'later')
+        first.write({'/smaller.json': three_pods})
+        self.wait_for_command(fourth, 'cluster', 'check-update', CONFIG)
+        self.assertIn(f'{fourth.host}:5001. Run', first.hansa('cluster', 'check-update', '/smaller.json', check=False).stderr)
         self.wait_for_command(first, 'cluster', 'drain', fourth.host, CONFIG)
         self.wait(lambda: len(self.status(first)['members']) == 3, 'the drained pod has left', pods)
         self.stop(fourth)
         self.wait_healthy(pods)
+        self.wait_for_command(first, 'cluster', 'check-update', '/smaller.json')
         self.assertEqual(self.pull(second, 'later'), digest)
         self.assertNotIn('only after a restart', second.log())
         for pod in self.containers:

@@ -1,5 +1,4 @@
 """Renders the Helm chart."""
-import base64
 import json
 
 import yaml
@@ -12,8 +11,10 @@ KUBERNETES_VERSION = '1.34.3'
 
 
 def guide_values(mode):
-    """Returns the values of the guide for the mode 'disk' or 'bucket'."""
-    common, bucket = map(yaml.safe_load, containers.code_blocks('run-on-kubernetes.md', 'yaml'))
+    """Returns the values of the guide for the mode 'disk', 'bucket' or 'cache'."""
+    common, bucket, cache = map(yaml.safe_load, containers.code_blocks('run-on-kubernetes.md', 'yaml'))
+    if mode == 'cache':
+        return cache
     ht.merge(common, bucket if mode == 'bucket' else {})
     return common
 
@@ -26,7 +27,10 @@ def helm(*words, values=None, check=True):
 
 
 def template(values, check=True):
-    return helm('template', 'hansa', CHART, '--namespace=registry', f'--kube-version={KUBERNETES_VERSION}', values=values,
+    """Renders offline, which requires existing Secrets. They have the names of the generated ones unless `values` differ."""
+    complete = {'clusterSecret': {'existingSecret': 'hansa-cluster'}, 'logins': {'existingSecret': 'hansa-logins'}}
+    ht.merge(complete, values)
+    return helm('template', 'hansa', CHART, '--namespace=registry', f'--kube-version={KUBERNETES_VERSION}', values=complete,
                 check=check)
 
 
@@ -40,5 +44,7 @@ def workload(objects):
     return objects.get(('StatefulSet', 'hansa')) or objects['Deployment', 'hansa']
 
 
-def secret_data(secret):
-    return {key: base64.b64decode(value).decode() for key, value in secret['data'].items()}
+def config_map(objects):
+    """Returns the ConfigMap with the configuration of the pods."""
+    [volume] = [volume for volume in workload(objects)['spec']['template']['spec']['volumes'] if volume['name'] == 'config']
+    return objects['ConfigMap', volume['configMap']['name']]

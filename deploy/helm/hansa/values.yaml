@@ -2,6 +2,7 @@
 
 # disk: a StatefulSet whose pods store the images on their own volumes.
 # bucket: a Deployment on the bucket in config.storage.storageDriver.
+# cache: a Deployment of cache nodes for a registry that runs elsewhere or in another release.
 mode: disk
 replicaCount: 3  # At least 3 on disks.
 
@@ -37,10 +38,16 @@ disk:
 bucket:
   cache: {}  # The emptyDir of the cache. A sizeLimit must exceed config.storage.cacheSize (10GiB).
 
-# The chart generates each of the next two Secrets once, unless you name your own. Tools that render the chart without
-# access to the cluster, such as Argo CD, would generate new ones every time, so use your own with them.
+cache:
+  existingSecret: ""  # Required in this mode. Its key "join-url" holds the URL from `hansa cache create`.
+  volume: {}          # The emptyDir of the cache. A sizeLimit must exceed config.storage.cacheSize (10GiB).
+
+# The chart generates each of the next two Secrets once, unless you name your own. It requires your own if it is
+# rendered without access to the cluster, as by Argo CD, because it would generate new ones every time.
 clusterSecret:
-  existingSecret: ""  # Needs the key "secret", with at least 32 characters.
+  existingSecret: ""
+  key: secret      # The key of the Secret whose value the pods use. It needs at least 32 characters.
+  acceptedKey: ""  # A second key whose value they accept during a rotation.
 logins:
   enabled: true       # A password file with the administrator "admin" and the reader of the metrics "prometheus".
   existingSecret: ""  # Needs the key "htpasswd", and for the ServiceMonitor "metrics-user" and "metrics-password".
@@ -72,7 +79,7 @@ monitoring:
     enabled: false
     labels: {grafana_dashboard: "1"}
 
-# A CPU limit also limits the number of threads.
+# A CPU limit also limits the number of threads. On disks, a memory limit includes etcd and should be 512Mi or more.
 resources:
   requests: {cpu: 250m, memory: 512Mi}
 
@@ -83,6 +90,12 @@ nodeSelector: {}
 tolerations: []
 topologySpreadConstraints: []
 priorityClassName: ""
+checks:
+  # Before an upgrade or a rollback, a Job tries the new image and configuration, and asks the members whether it is safe.
+  job: true
+  # A ValidatingAdmissionPolicy refuses to remove pods on disks without disk.scaleDownFrom. Creating it needs rights
+  # for the whole cluster. With auto, it exists if the chart is rendered offline for Kubernetes 1.30 or later.
+  admissionPolicy: auto
 podDisruptionBudget:
   enabled: true
 # Covers cluster.stopDelay (5 s), open uploads (15 s), http.shutdownTimeout (30 s) and the stop of etcd (10 s).
@@ -91,6 +104,9 @@ terminationGracePeriodSeconds: 70
 serviceAccount:
   existing: ""     # The name of your own. By default the chart creates one without permissions.
   annotations: {}  # For example eks.amazonaws.com/role-arn.
+  # Mounts the token of the account beside the cluster's CA in /var/run/secrets/kubernetes.io/serviceaccount. The
+  # chart also does so if `config` names that token.
+  mountToken: false
 podAnnotations: {}
 podLabels: {}
 env: []

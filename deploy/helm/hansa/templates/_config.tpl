@@ -2,7 +2,12 @@
 {{- define "hansa.config" -}}
 {{- $owned := include "hansa.ownedConfig" . | fromYaml -}}
 {{- $defaults := include "hansa.defaultConfig" . | fromYaml -}}
-{{- mergeOverwrite $defaults (deepCopy (.Values.config | default dict)) $owned | toPrettyJson -}}
+{{- $given := deepCopy (.Values.config | default dict) -}}
+{{- if and (eq .Values.mode "cache") $given.extensions -}}
+  {{- /* These two are among the chart's default values, but belong to the registry. */ -}}
+  {{- $_ := set $given "extensions" (omit $given.extensions "search" "ui") -}}
+{{- end -}}
+{{- mergeOverwrite $defaults $given $owned | toPrettyJson -}}
 {{- end -}}
 
 {{- define "hansa.ownedConfig" -}}
@@ -15,10 +20,15 @@ http:
   {{- if .Values.tls.existingSecret }}
   tls: {cert: /run/hansa/tls/tls.crt, key: /run/hansa/tls/tls.key}
   {{- end }}
-  {{- if .Values.logins.enabled }}
+  {{- if include "hansa.hasLogins" . }}
   auth:
     htpasswd: {path: /run/hansa/logins/htpasswd}
   {{- end }}
+{{- if eq .Values.mode "cache" }}
+role: cache
+cache:
+  join: ${file:/run/hansa/cache/join-url}
+{{- else }}
 cluster:
   {{- if eq .Values.mode "disk" }}
   {{- $name := include "hansa.name" . }}
@@ -34,21 +44,28 @@ cluster:
   {{- end }}
   discovery:
     secret: ${file:/run/hansa/cluster/secret}
+    {{- if .Values.clusterSecret.acceptedKey }}
+    acceptedSecret: ${file:/run/hansa/cluster/accepted}
+    {{- end }}
     nodes:
       {{- range until (int .Values.replicaCount) }}
       - {{ $name }}-{{ . }}.{{ $domain }}:5001
       {{- end }}
   {{- else }}
   secretFile: /run/hansa/cluster/secret
+  {{- if .Values.clusterSecret.acceptedKey }}
+  acceptedSecretFile: /run/hansa/cluster/accepted
   {{- end }}
+  {{- end }}
+{{- end }}
 {{- end -}}
 
 {{- define "hansa.defaultConfig" -}}
 http:
-  {{- if .Values.ingress.enabled }}
+  {{- if and .Values.ingress.enabled (ne .Values.mode "cache") }}
   externalUrl: {{ include "hansa.ingressUrl" . }}
   {{- end }}
-  {{- if .Values.logins.enabled }}
+  {{- if include "hansa.hasLogins" . }}
   accessControl:
     adminPolicy: {users: [admin], actions: [read, create, update, delete]}
     metrics: {users: [prometheus]}
@@ -64,6 +81,6 @@ cluster:
 {{- define "hansa.configChecksum" -}}
 {{- $config := include "hansa.config" . | fromJson -}}
 {{- $_ := unset (dig "cluster" "discovery" dict $config) "nodes" -}}
-{{- $_ = unset $config.cluster "replicas" -}}
+{{- $_ = unset (dig "cluster" dict $config) "replicas" -}}
 {{- toJson $config | sha256sum -}}
 {{- end -}}

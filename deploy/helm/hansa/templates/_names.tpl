@@ -32,6 +32,20 @@ labels:
 {{- .Values.logins.existingSecret | default (printf "%s-logins" (include "hansa.name" .)) -}}
 {{- end -}}
 
+{{/* Not empty if the pods have a password file. Cache nodes leave logins to the registry. */}}
+{{- define "hansa.hasLogins" -}}
+{{- if and .Values.logins.enabled (ne .Values.mode "cache") }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if `lookup` reaches a cluster, which answers even an empty list with an object. */}}
+{{- define "hansa.seesCluster" -}}
+{{- if lookup "v1" "ConfigMap" .Release.Namespace "" }}true{{ end -}}
+{{- end -}}
+
+{{- define "hansa.configMap" -}}
+{{- include "hansa.name" . }}-{{ include "hansa.configChecksum" . | trunc 10 -}}
+{{- end -}}
+
 {{- define "hansa.scheme" -}}
 {{- ternary "http" "https" (empty .Values.tls.existingSecret) -}}
 {{- end -}}

@@ -1,4 +1,4 @@
-{{/* The pod template of both modes. */}}
+{{/* The pod template of all modes. */}}
 {{- define "hansa.pod" -}}
 {{- $maintenance := and (eq .Values.mode "disk") .Values.disk.maintenance -}}
 {{- $scheme := include "hansa.scheme" . | upper -}}
@@ -6,9 +6,9 @@ metadata:
   labels:
     {{- include "hansa.labels" . | nindent 4 }}
     {{- with .Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
-  annotations:
-    checksum/config: {{ include "hansa.configChecksum" . | quote }}
-    {{- with .Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- with .Values.podAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 spec:
   serviceAccountName: {{ .Values.serviceAccount.existing | default (include "hansa.name" .) }}
   automountServiceAccountToken: false
@@ -34,10 +34,8 @@ spec:
   {{- end }}
   containers:
     - name: hansa
-      {{- with .Values.image }}
-      image: "{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}"
-      imagePullPolicy: {{ .pullPolicy }}
-      {{- end }}
+      {{- include "hansa.image" . | nindent 6 }}
+      terminationMessagePolicy: FallbackToLogsOnError
       {{- if $maintenance }}
       command: [sleep, 365d]
       {{- else }}
@@ -69,6 +67,8 @@ spec:
       env:
         - {name: HANSA_CONTAINER, value: "1"}
         - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        # A pod of another mode lacks its key, and does not start.
+        - {name: CHART_MODE, valueFrom: {configMapKeyRef: {name: {{ include "hansa.name" . }}-mode, key: {{ .Values.mode }}}}}
         {{- with .Values.disk.zoneLabel }}
         - {name: POD_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ . }}']"}}}
         {{- end }}
@@ -80,30 +80,76 @@ spec:
       securityContext: {{ toJson .Values.securityContext }}
       volumeMounts:
         - {name: data, mountPath: /var/lib/hansa}
-        - {name: config, mountPath: /etc/hansa, readOnly: true}
-        - {name: cluster-secret, mountPath: /run/hansa/cluster, readOnly: true}
-        {{- if .Values.logins.enabled }}
-        - {name: logins, mountPath: /run/hansa/logins, readOnly: true}
-        {{- end }}
-        {{- if .Values.tls.existingSecret }}
-        - {name: tls, mountPath: /run/hansa/tls, readOnly: true}
-        {{- end }}
-        {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- include "hansa.mounts" . | nindent 8 }}
   volumes:
-    {{- if eq .Values.mode "bucket" }}
-    - {name: data, emptyDir: {{ toJson (.Values.bucket.cache | default dict) }}}
+    {{- if ne .Values.mode "disk" }}
+    {{- $volume := ternary .Values.bucket.cache .Values.cache.volume (eq .Values.mode "bucket") }}
+    - {name: data, emptyDir: {{ toJson ($volume | default dict) }}}
     {{- end }}
-    - {name: config, configMap: {name: {{ include "hansa.name" . }}}}
-    - name: cluster-secret
-      secret: {secretName: {{ include "hansa.clusterSecret" . }}, items: [{key: secret, path: secret}]}
-    {{- if .Values.logins.enabled }}
-    - name: logins
-      secret: {secretName: {{ include "hansa.loginsSecret" . }}, items: [{key: htpasswd, path: htpasswd}]}
-    {{- end }}
-    {{- with .Values.tls.existingSecret }}
-    - {name: tls, secret: {secretName: {{ . }}}}
-    {{- end }}
-    {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
+    - {name: config, configMap: {name: {{ include "hansa.configMap" . }}}}
+    {{- include "hansa.volumes" . | nindent 4 }}
+{{- end -}}
+
+{{- define "hansa.image" -}}
+{{- with .Values.image -}}
+image: "{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}"
+imagePullPolicy: {{ .pullPolicy }}
+{{- end -}}
+{{- end -}}
+
+{{- define "hansa.accountPath" -}}/var/run/secrets/kubernetes.io/serviceaccount{{- end -}}
+
+{{/* The mounts of the configuration and of the files that it names. */}}
+{{- define "hansa.mounts" -}}
+- {name: config, mountPath: /etc/hansa, readOnly: true}
+{{- if eq .Values.mode "cache" }}
+- {name: join, mountPath: /run/hansa/cache, readOnly: true}
+{{- else }}
+- {name: cluster-secret, mountPath: /run/hansa/cluster, readOnly: true}
+{{- end }}
+{{- if include "hansa.hasLogins" . }}
+- {name: logins, mountPath: /run/hansa/logins, readOnly: true}
+{{- end }}
+{{- if .Values.tls.existingSecret }}
+- {name: tls, mountPath: /run/hansa/tls, readOnly: true}
+{{- end }}
+{{- if not (contains (include "hansa.accountPath" .) (toJson .Values.extraVolumeMounts)) }}
+- {name: service-account, mountPath: {{ include "hansa.accountPath" . }}, readOnly: true}
+{{- end }}
+{{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 0 }}{{ end }}
+{{- end -}}
+
+{{/* The volumes of hansa.mounts, apart from that of the configuration. */}}
+{{- define "hansa.volumes" -}}
+{{- if eq .Values.mode "cache" -}}
+- name: join
+  secret: {secretName: {{ .Values.cache.existingSecret }}, items: [{key: join-url, path: join-url}]}
+{{- else -}}
+- name: cluster-secret
+  secret:
+    secretName: {{ include "hansa.clusterSecret" . }}
+    items:
+      - {key: {{ quote .Values.clusterSecret.key }}, path: secret}
+      {{- with .Values.clusterSecret.acceptedKey }}
+      - {key: {{ quote . }}, path: accepted}
+      {{- end }}
+{{- end }}
+{{- if include "hansa.hasLogins" . }}
+- name: logins
+  secret: {secretName: {{ include "hansa.loginsSecret" . }}, items: [{key: htpasswd, path: htpasswd}]}
+{{- end }}
+{{- with .Values.tls.existingSecret }}
+- {name: tls, secret: {secretName: {{ . }}}}
+{{- end }}
+- name: service-account
+  projected:
+    sources:
+      - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+      {{- $named := contains (printf "%s/token" (include "hansa.accountPath" .)) (toJson .Values.config) }}
+      {{- if or .Values.serviceAccount.mountToken $named }}
+      - serviceAccountToken: {path: token, expirationSeconds: 3600}
+      {{- end }}
+{{- with .Values.extraVolumes }}{{ toYaml . | nindent 0 }}{{ end }}
 {{- end -}}
 
 {{- define "hansa.antiAffinity" -}}

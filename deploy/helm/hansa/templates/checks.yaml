@@ -2,10 +2,17 @@
 {{- $config := .Values.config | default dict -}}
 {{- $disk := eq .Values.mode "disk" -}}
 {{- $driver := dig "storage" "storageDriver" nil $config -}}
-{{- if and $disk $driver -}}
+{{- $cache := eq .Values.mode "cache" -}}
+{{- if and $cache (not .Values.cache.existingSecret) -}}
+  {{- fail "cache.existingSecret is missing; name a Secret whose key join-url has the URL from hansa cache create" -}}
+{{- end -}}
+{{- if and (not $cache) .Values.cache.existingSecret -}}
+  {{- fail "cache.existingSecret applies only if mode is cache; install the cache nodes as a second release" -}}
+{{- end -}}
+{{- if and (ne .Values.mode "bucket") $driver -}}
   {{- fail "config.storage.storageDriver names a bucket; set mode to bucket, or remove it" -}}
 {{- end -}}
-{{- if not (or $disk $driver) -}}
+{{- if not (or $disk $cache $driver) -}}
   {{- fail "mode is bucket, but config.storage.storageDriver is missing; name the bucket there" -}}
 {{- end -}}
 {{- if and $disk (lt (int .Values.replicaCount) 3) -}}
@@ -20,12 +27,18 @@
 {{- if and $disk (dig "cluster" "metadata" "etcd" nil $config) -}}
   {{- fail "config.cluster.metadata.etcd is not supported on disks, where the pods run their own etcd; remove it" -}}
 {{- end -}}
-{{- $owned := list "storage.rootDirectory" "http.address" "http.port" "http.tls.cert" "http.tls.key" "cluster.node" "cluster.replicas" "cluster.discovery" "cluster.secretFile" -}}
+{{- $owned := list "storage.rootDirectory" "http.address" "http.port" "http.tls.cert" "http.tls.key" "cluster.node" "cluster.replicas" "cluster.discovery" "cluster.secretFile" "cluster.acceptedSecretFile" "role" "cache.join" "cache.url" -}}
 {{- if .Values.logins.enabled }}{{ $owned = append $owned "http.auth.htpasswd" }}{{ end -}}
 {{- range $path := $owned -}}
   {{- $value := $config -}}
   {{- range splitList "." $path }}{{ $value = get ($value | default dict) . }}{{ end -}}
   {{- if $value }}{{ fail (printf "config.%s is set by the chart; remove it" $path) }}{{ end -}}
+{{- end -}}
+{{- if and .Values.disk.scaleDownFrom (le (int .Values.disk.scaleDownFrom) (int .Values.replicaCount)) -}}
+  {{- fail "disk.scaleDownFrom is left from an earlier change and would permit the next one; set it to 0" -}}
+{{- end -}}
+{{- if eq .Values.clusterSecret.key (.Values.clusterSecret.acceptedKey | default "") -}}
+  {{- fail "clusterSecret.acceptedKey equals clusterSecret.key; name the other secret of the rotation, or none" -}}
 {{- end -}}
 {{- if and .Values.ingress.enabled (not .Values.ingress.host) -}}
   {{- fail "ingress.host is missing; set it to the name that clients use" -}}
@@ -40,10 +53,16 @@
 {{- end -}}
 
 {{- $name := include "hansa.name" . -}}
-{{- if lookup "apps/v1" (ternary "Deployment" "StatefulSet" $disk) .Release.Namespace $name -}}
+{{- $modes := (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-mode" $name)).data | default dict -}}
+{{- $otherKind := lookup "apps/v1" (ternary "Deployment" "StatefulSet" $disk) .Release.Namespace $name -}}
+{{- if or $otherKind (omit $modes .Values.mode) -}}
   {{- fail "mode cannot change, because the images would not move; install a second release and copy them" -}}
 {{- end -}}
 {{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int -}}
 {{- if and (lt (int .Values.replicaCount) $running) (ne (int .Values.disk.scaleDownFrom) $running) -}}
   {{- fail (printf "removing pods can lose images and the quorum; run hansa cluster drain for each of them first, then set disk.scaleDownFrom=%d" $running) -}}
+{{- end -}}
+{{- $ownLogins := or .Values.logins.existingSecret (not .Values.logins.enabled) -}}
+{{- if not (or $cache (and .Values.clusterSecret.existingSecret $ownLogins) (include "hansa.seesCluster" .)) -}}
+  {{- fail "without access to the cluster, each run would generate new Secrets and lock out the pods and the users; create the Secrets as in docs/how-to/run-on-kubernetes.md, and set clusterSecret.existingSecret and logins.existingSecret. For a trial, use --dry-run=server" -}}
 {{- end -}}

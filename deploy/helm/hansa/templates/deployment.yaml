@@ -1,4 +1,4 @@
-{{- if eq .Values.mode "bucket" -}}
+{{- if ne .Values.mode "disk" -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:

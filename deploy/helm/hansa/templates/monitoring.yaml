@@ -19,7 +19,7 @@ spec:
       {{- with .serviceMonitor.tlsConfig }}
       tlsConfig: {{ toJson . }}
       {{- end }}
-      {{- if $.Values.logins.enabled }}
+      {{- if include "hansa.hasLogins" $ }}
       basicAuth:
         username: {name: {{ include "hansa.loginsSecret" $ }}, key: metrics-user}
         password: {name: {{ include "hansa.loginsSecret" $ }}, key: metrics-password}

@@ -1,5 +1,5 @@
 {{- /* An upgrade keeps the data of both Secrets, including users that were added to the password file. */ -}}
-{{- if not .Values.clusterSecret.existingSecret }}
+{{- if not (or .Values.clusterSecret.existingSecret (eq .Values.mode "cache")) }}
 {{- $before := lookup "v1" "Secret" .Release.Namespace (include "hansa.clusterSecret" .) }}
 apiVersion: v1
 kind: Secret
@@ -8,9 +8,9 @@ metadata:
   annotations:
     # The volumes or the bucket outlive the release.
     helm.sh/resource-policy: keep
-data: {{ $before.data | default (dict "secret" (randAlphaNum 48 | b64enc)) | toJson }}
+data: {{ $before.data | default (dict .Values.clusterSecret.key (randAlphaNum 48 | b64enc)) | toJson }}
 {{- end }}
-{{- if and .Values.logins.enabled (not .Values.logins.existingSecret) }}
+{{- if and (include "hansa.hasLogins" .) (not .Values.logins.existingSecret) }}
 {{- $before := lookup "v1" "Secret" .Release.Namespace (include "hansa.loginsSecret" .) }}
 ---
 apiVersion: v1
