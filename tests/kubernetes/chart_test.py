@@ -162,6 +162,8 @@ def test_a_rollback_removes_only_drained_pods(release):
     refused = release.helm('rollback', 'hansa', '1', check=False)
     assert refused.returncode != 0 and 'hansa cluster drain' in refused.stdout + refused.stderr
     assert len(release.pod_ids()) == 4
+    release.helm('rollback', 'hansa', '2')  # As the guide says, this ends the state pending-rollback.
+    release.upgrade({'replicaCount': 4})
     release.hansa('cluster', 'drain', f'hansa-3.hansa-pods.{release.namespace}.svc.cluster.local')
     release.wait(lambda: len(release.status().get('members', [])) == 3, 'the drained member has left')
     release.helm('rollback', 'hansa', '1')

@@ -73,7 +73,8 @@ class Release:
 
     def apply(self, changes, check=True):
         """Does the same with `helm template | kubectl apply`."""
-        rendered = self.helm('template', 'hansa', chart.CHART, values=self.with_values(changes)).stdout
+        rendered = self.helm('template', 'hansa', chart.CHART, f'--kube-version={chart.KUBERNETES_VERSION}',
+                             values=self.with_values(changes)).stdout
         return self.kubectl('apply', '--filename=-', stdin=rendered, check=check)
 
     def pods(self):
