@@ -398,8 +398,9 @@ std::vector<std::string> ManagedEtcd::degraded() const {
 
 VoterDuty ManagedEtcd::duty() const {
   const MutexLock guard(mutex_);
-  if (!polled_) return {.wait = "is waiting for the list of etcd's voters", .down = true};
-  return duty_of(cluster_, options_.node);
+  if (polled_) return duty_of(cluster_, options_.node);
+  const bool was_voter = std::ranges::count(known_urls_, client_url(options_.etcd)) > 0;
+  return {.wait = "is waiting for the list of etcd's voters", .down = was_voter};
 }
 
 std::set<std::string> ManagedEtcd::needed() const {

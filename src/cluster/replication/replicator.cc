@@ -107,7 +107,8 @@ void Replicator::update_progress() {
     const auto before = std::exchange(live_peers_, ports_.live_peers());
     if (!std::ranges::includes(before, live_peers_)) missing_.forget_unobtainable();
   }
-  const bool has_share = scanned_ && !missing_.lacks_obtainable(scanned_at_);
+  // One lost manifest must not keep every new member unready.
+  const bool has_share = (scanned_ || scanned_with_gaps_ == assignments_) && !missing_.lacks_obtainable(scanned_at_);
   const MutexLock lock(mutex_);
   progress_.share_layout = has_share ? placement_->layout().number : 0;
   progress_.unobtainable = missing_.unobtainable_count();
@@ -308,10 +309,11 @@ io::Task<Result<void>> Replicator::scan() {
     }
     HANSA_CO_CHECK(co_await io::sleep_for(io::Duration::zero()));
   }
+  scanned_at_ = began;
+  scanned_with_gaps_ = unloaded.empty() ? std::nullopt : std::optional(assignments);
   if (!unloaded.empty()) co_return not_yet(std::move(unloaded));
   if (assignments != assignments_) co_return Result<void>{};  // The next round scans under the new placement.
   checked_revision_ = std::max(checked_revision_, began);
-  scanned_at_ = began;
   scanned_ = !scan_again_;
   co_return Result<void>{};
 }
