@@ -25,6 +25,7 @@ io::Task<registry::BlobPlane::Opened> open_manifest_body(registry::BlobPlane* pl
 
 Result<std::unique_ptr<ClusterRuntime>> ClusterRuntime::open(Parts parts) {
   std::unique_ptr<ClusterRuntime> runtime(new ClusterRuntime(parts));
+  runtime->boot_ = parts.identity.next;
   HANSA_TRY(runtime->members_, cluster::Members::open(parts.store, parts.catalog, io::NodeId(parts.identity.node)));
   cluster::MemberDriver::Load load = [raw = runtime.get()] { return raw->load(); };
   cluster::MemberDriver::Lead lead = [raw = runtime.get()] { return raw->layout_task_.hold(); };
@@ -35,7 +36,6 @@ Result<std::unique_ptr<ClusterRuntime>> ClusterRuntime::open(Parts parts) {
 }
 
 io::Task<Result<void>> ClusterRuntime::register_node(catalog::NodeRecord record) {
-  boot_ = record.boot;
   co_return co_await driver_->start(std::move(record));
 }
 
@@ -178,17 +178,20 @@ void ClusterRuntime::update_rules(const std::map<std::string, std::string>& chan
   replica_setting_.follow_configuration(*scope_);
 }
 
+void ClusterRuntime::run_for_pulls(io::TaskScope& scope) {
+  remote_blobs_->run(scope);
+  heartbeats_->run(scope);
+  watch_->run(scope);
+  blob_counter_->run(scope);
+}
+
 void ClusterRuntime::run(io::TaskScope& scope) {
   scope_ = &scope;
   if (parts_.options.cluster->rules.contains(std::string(cluster::replicas_rule)))
     replica_setting_.follow_configuration(scope);
-  remote_blobs_->run(scope);
   driver_->run(scope);
   replicator_->run(scope);
   placement_->run(scope);
-  heartbeats_->run(scope);
-  watch_->run(scope);
-  blob_counter_->run(scope);
   if (parts_.ports.url_prober != nullptr && parts_.options.cluster->route == cluster::Route::redirect) {
     client_urls_->run(scope, *parts_.ports.url_prober);
   }
@@ -205,6 +208,7 @@ MemberHealth& ClusterRuntime::open_health(std::function<void()> on_filled) {
                                                                .watch = *watch_,
                                                                .replicator = *replicator_,
                                                                .voter = parts_.options.cluster->own_voter,
+                                                               .registered = [this] { return scope_ != nullptr; },
                                                                .on_filled = std::move(on_filled)});
   return *health_;
 }

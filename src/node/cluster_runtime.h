@@ -2,7 +2,9 @@
 // watermark, blob replication, the peer verbs and view comparison. The node owns it and calls its methods in this
 // order:
 //
-//   open() -> register_node() -> attach_blobs() -> serve() -> run() ... end()
+//   open() -> register_node() -> attach_blobs() -> serve() -> run_for_pulls() -> run() ... end()
+//
+// A node that starts without a quorum calls register_node() and run() once there is one.
 //
 // Thread safety: use it on the node's executor. collect_status() and operation() may be called from any executor.
 #pragma once
@@ -56,6 +58,7 @@ class ClusterRuntime {
 
   // Registers this start as node/<id> (see MemberDriver::start).
   io::Task<Result<void>> register_node(catalog::NodeRecord record);
+  void release_lease() { driver_->end(); }  // Lets register_node() be repeated after an error.
   // Creates the replication components. Blob fetches run in `scope`.
   void attach_blobs(blob::BlobStore& blobs, blob::BlobMaintenance& files, io::TaskScope& scope);
   // Reports that the local replica of a blob is corrupt. Callable from any thread.
@@ -74,8 +77,10 @@ class ClusterRuntime {
   void serve(registry::RegistryService& registry, cluster::PeerDispatch verbs);  // Adds its own to `verbs`.
   // See Node::update_rules().
   void update_rules(const std::map<std::string, std::string>& changes);
+  // Start the tasks that pulls need, and those that need the registration.
+  void run_for_pulls(io::TaskScope& scope);
   void run(io::TaskScope& scope);
-  // Returns this member's part of the health model. Call it once, after run(). See MemberHealth::Ports::on_filled.
+  // Returns this member's part of the health model. Call it once, after serve(). See MemberHealth::Ports::on_filled.
   MemberHealth& open_health(std::function<void()> on_filled);
   // See Node::begin_shutdown().
   void begin_shutdown() { heartbeats_->begin_shutdown(); }

@@ -106,7 +106,7 @@ Result<void> DiskNode::check_identity() {
       !before || before->record.disk != identity_.disk || before->record.state == catalog::NodeState::gone;
   identity_.filling = etcd_store_ && options_.check_health && (identity_.filling || is_new);
   if (before && before->record.disk == identity_.disk) identity_.boot = before->record.boot;
-  identity_.next = ports_.random.hex(16);
+  if (!cluster_) identity_.next = ports_.random.hex(16);  // A start without a quorum checks twice.
   return {};
 }
 
@@ -134,6 +134,10 @@ io::Task<Result<std::uint64_t>> DiskNode::next_watermark_number() {
 // afterwards.
 io::Task<Result<void>> DiskNode::register_node() {
   HANSA_CO_CHECK(check_identity());
+  co_return co_await commit_registration();
+}
+
+io::Task<Result<void>> DiskNode::commit_registration() {
   // Resets the stored GC tick progress, so that it is not counted again after a crash.
   HANSA_CO_CHECK(co_await store_identity(0));
   HANSA_CO_CHECK(co_await submit_start());
@@ -144,6 +148,19 @@ io::Task<Result<void>> DiskNode::register_node() {
     if (registered) identity_.at = registered->mod;
   }
   co_return co_await store_identity(0);
+}
+
+Result<void> DiskNode::open_cluster_runtime() {
+  HANSA_TRY(cluster_, ClusterRuntime::open({.ports = ports_,
+                                            .options = options_,
+                                            .store = *etcd_store_,
+                                            .catalog = *catalog_,
+                                            .identity = identity_,
+                                            .next_watermark_number = [this] { return next_watermark_number(); },
+                                            .files_verified = [this] { return !check_files_; },
+                                            .may_delete = [this] { return may_delete_blobs(); },
+                                            .members_known = members_known_}));
+  return {};
 }
 
 io::Task<Result<void>> DiskNode::submit_start() {
@@ -157,15 +174,7 @@ io::Task<Result<void>> DiskNode::submit_start() {
   if (!bootstrapped && bootstrapped.error().code != ErrorCode::exists) co_return bootstrapped.error();
   if (bootstrapped) ports_.log.info("created a new registry", {{"path", options_.root}});
   if (etcd_store_) {
-    HANSA_CO_TRY(cluster_, ClusterRuntime::open({.ports = ports_,
-                                                 .options = options_,
-                                                 .store = *etcd_store_,
-                                                 .catalog = *catalog_,
-                                                 .identity = identity_,
-                                                 .next_watermark_number = [this] { return next_watermark_number(); },
-                                                 .files_verified = [this] { return !check_files_; },
-                                                 .may_delete = [this] { return may_delete_blobs(); },
-                                                 .members_known = members_known_}));
+    if (!cluster_) HANSA_CO_CHECK(open_cluster_runtime());
     co_return co_await cluster_->register_node(self());
   }
   HANSA_CO_TRY(alive_, co_await store().lease(alive_ttl));
@@ -207,8 +216,8 @@ Result<void> DiskNode::open_blobs() {
   } else {
     plane_ = std::make_unique<registry::LocalDisk>(*catalog_, *blobs_);
   }
-  HANSA_CHECK(open_read_leases(identity_.node, identity_.boot, cluster));
-  open_registry(identity_.node, identity_.boot, std::move(cluster));
+  HANSA_CHECK(open_read_leases(identity_.node, identity_.next, cluster));
+  open_registry(identity_.node, identity_.next, std::move(cluster));
   return {};
 }
 
@@ -216,7 +225,7 @@ bool DiskNode::may_delete_blobs() {
   return directory_.in_place() && (etcd_store_ == nullptr || etcd_store_->health().alarm.empty());
 }
 
-void DiskNode::start_maintenance() {
+void DiskNode::create_maintenance() {
   maintenance::Ports ports{.store = store(),
                            .catalog = *catalog_,
                            .storage = maintenance::DiskPorts{*blobs_, *blobs_},
@@ -230,6 +239,12 @@ void DiskNode::start_maintenance() {
   // In a cluster, other members advance the GC clock while this one is down.
   if (!cluster_) options.measured = std::chrono::milliseconds(identity_.measured_ms);
   maintenance_ = std::make_unique<maintenance::Maintenance>(std::move(ports), std::move(options));
+  if (cluster_ && !options_.restoring) cluster_->run_for_pulls(scope_);
+}
+
+void DiskNode::run_jobs() {
+  if (read_leases_) read_leases_->start();
+  if (check_files_) scope_.spawn("check", check_files());
   if (options_.restoring) return;
   maintenance_->run(scope_);
   counters_->run(scope_);
@@ -291,16 +306,22 @@ io::Task<Result<void>> DiskNode::open() {
     return open_metadata();
   };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_files)));
-  HANSA_CO_CHECK(co_await await_metadata());
-  HANSA_CO_CHECK(check_no_restore());
-  HANSA_CO_CHECK(co_await register_node());
+  HANSA_CO_TRY(const bool resumed, co_await resume_without_quorum());
+  if (!resumed) {
+    HANSA_CO_CHECK(co_await await_metadata());
+    HANSA_CO_CHECK(check_no_restore());
+    HANSA_CO_CHECK(co_await register_node());
+  }
   auto open_stores = [this] { return open_blobs(); };
   HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(open_stores)));
   start_mirror();
   if (cluster_) cluster_->serve(*registry_, peer_verbs());
-  if (read_leases_) read_leases_->start();
-  start_maintenance();
-  if (check_files_) scope_.spawn("check", check_files());
+  create_maintenance();
+  if (resumed) {
+    scope_.spawn("register after the outage", register_after_outage());
+  } else {
+    run_jobs();
+  }
   if (options_.reserve > 0 || options_.displaced) scope_.spawn("watch data directory", directory_.watch());
   start_health_checks();
   running_ = true;

@@ -1,6 +1,6 @@
 // DiskNode stores blobs on its own disk. It is a single node with its metadata in SQLite, or a member of a cluster with
-// its metadata in etcd. Private to this module. Startup and shutdown are in disk_node.cc, and status reports are in
-// disk_node_status.cc.
+// its metadata in etcd. Private to this module. Startup and shutdown are in disk_node.cc, the start without a quorum
+// is in disk_node_resume.cc, and status reports are in disk_node_status.cc.
 #pragma once
 
 #include <atomic>
@@ -52,6 +52,13 @@ class DiskNode final : public NodeBase {
     return sqlite_store_ ? static_cast<meta::MetadataStore&>(*sqlite_store_) : *etcd_store_;
   }
   Result<void> check_identity();
+  io::Task<Result<void>> commit_registration();
+  Result<void> open_cluster_runtime();
+  void run_jobs();
+  // disk_node_resume.cc
+  io::Task<Result<bool>> resume_without_quorum();
+  io::Task<void> register_after_outage();
+  io::Task<Result<void>> confirm_resumed_start();
   io::Task<Result<void>> store_identity(std::int64_t measured_ms);
   io::Task<Result<std::uint64_t>> next_watermark_number();
   io::Task<void> check_files();
@@ -59,7 +66,7 @@ class DiskNode final : public NodeBase {
   io::Task<Result<void>> submit_start();
   Result<void> open_blobs();
   bool may_delete_blobs();  // Blocks for a system call.
-  void start_maintenance();
+  void create_maintenance();
   void start_health_checks();
   io::Task<void> note_filled();
   std::uint64_t headroom() const;

@@ -51,6 +51,7 @@ std::string MemberHealth::peers_error() const {
 }
 
 std::string MemberHealth::first_wait(const cluster::Condition& own, io::Duration uptime) {
+  if (!ports_.registered() && !own.lacks(cluster::Ability::read_metadata)) return "is registering with the cluster";
   if (ports_.voter) {
     const OwnVoter voter = ports_.voter();
     // Without a quorum no etcd votes, and the next member may have to restart before there is one again.

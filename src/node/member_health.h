@@ -24,6 +24,7 @@ class MemberHealth {
     const cluster::MemberWatch& watch;
     const cluster::Replicator& replicator;
     std::function<OwnVoter()> voter;  // Null if etcd is managed externally.
+    std::function<bool()> registered;
     // Null unless the disk is new. Called once, when it has its share of the blobs.
     std::function<void()> on_filled;
   };

@@ -142,6 +142,15 @@ struct ClusterOptions {
   io::Duration stop_delay{};  // The least time for which a draining node stays a member while it reports not ready.
   // Optional. Runs once the metadata store responds and before the node writes to it. An error ends the start.
   std::function<io::Task<Result<void>>()> admit = nullptr;
+  // When an earlier process last confirmed the view, and its revision then. If this is set and etcd has no quorum, the
+  // node starts without it, serves pulls for the rest of `max_staleness`, and registers later.
+  struct LastBarrier {
+    io::BootTime began;
+    meta::Revision revision = 0;
+  };
+  std::optional<LastBarrier> last_barrier = std::nullopt;
+  // Required with `last_barrier`. Called if that late registration is refused. The process must then stop.
+  std::function<void(const Error&)> on_refusal = nullptr;
   // The placement of replicas (docs/design/placement.md).
   std::string zone = {};
   std::uint32_t weight = catalog::default_weight;
@@ -290,7 +299,7 @@ class Node {
   virtual ~Node() = default;
   // Locks the data directory, opens the stores, recovers from a crash and starts maintenance. Fails with
   // ErrorCode::conflict if another process has the lock. A cluster member waits indefinitely for the metadata store,
-  // unless the task is cancelled.
+  // unless the task is cancelled or it has ClusterOptions::last_barrier.
   static io::Task<Result<std::unique_ptr<Node>>> start(Ports ports, Options options);
   // Announces that this node will stop soon, so that other members no longer redirect clients to it. The node still
   // serves all requests.

@@ -65,11 +65,15 @@ meta::etcd::StoreOptions NodeBase::etcd_options() const {
 
 io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
   HANSA_CO_CHECK(co_await store.ready());
+  co_return open_catalog_now(store);
+}
+
+Result<void> NodeBase::open_catalog_now(meta::ReplicatedStore& store) {
   catalog::Catalog::Read read = [&store] { return store.read(); };
   observed_store_ = std::make_unique<ObservedStore>(store, ports_.clock);
-  HANSA_CO_TRY(catalog_, catalog::Catalog::open(*observed_store_, std::move(read), view_, ports_.clock, ports_.random,
-                                                ports_.log));
-  co_return check_metadata_format();
+  HANSA_TRY(catalog_,
+            catalog::Catalog::open(*observed_store_, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
+  return check_metadata_format();
 }
 
 Result<void> NodeBase::check_metadata_format() {

@@ -52,6 +52,9 @@ io::Task<Result<void>> ObservedStore::probe_barrier() {
 }
 
 io::Task<Result<meta::CommitOutcome>> ObservedStore::commit(meta::Commit commit) {
+  if (held_)
+    co_return make_error(ErrorCode::unavailable,
+                         "this node started without the metadata store and has not registered yet; try again later");
   commits_.begin();
   auto outcome = co_await store_.commit(std::move(commit));
   if (outcome && outcome->status != meta::CommitStatus::unknown) {

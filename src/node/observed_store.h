@@ -37,6 +37,8 @@ class ObservedStore final : public meta::MetadataStore {
 
   // Makes one attempt at a barrier. It counts towards an outage, so that the first request in one need not wait.
   io::Task<Result<void>> probe_barrier();
+  // While commits are held, they fail with ErrorCode::unavailable.
+  void hold_commits(bool held) { held_ = held; }
   io::Outcomes barriers() const { return barriers_.totals(); }
   io::Outcomes commits() const { return commits_.totals(); }
 
@@ -48,6 +50,7 @@ class ObservedStore final : public meta::MetadataStore {
   io::Clock& clock_;
   io::OutcomeCounter barriers_;
   io::OutcomeCounter commits_;
+  std::atomic<bool> held_ = false;
   std::atomic<bool> failing_ = false;  // Saves the lock while barriers succeed.
   Mutex mutex_;
   io::MonotonicTime last_failure_ HANSA_GUARDED_BY(mutex_);

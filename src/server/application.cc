@@ -211,6 +211,12 @@ Result<void> Application::open_cluster() {
   return {};
 }
 
+void Application::fail(std::string_view message, const Error& error) {
+  log_.error(message, {{"error", error.message}});
+  failed_ = true;
+  ::kill(::getpid(), SIGINT);
+}
+
 Result<void> Application::open_bucket() {
   if (!join_.empty()) {
     return make_error(ErrorCode::invalid, Subject::config,
@@ -220,11 +226,8 @@ Result<void> Application::open_bucket() {
   BucketBootstrap::Hooks hooks;
   hooks.stop = [this] { return should_abort_start(); };
   hooks.on_activity = [this](std::string activity) { startup_.set_activity(std::move(activity)); };
-  hooks.on_fatal_error = [this](const Error& error) {
-    log_.error("stopping because the commit log cannot be used any more", {{"error", error.message}});
-    failed_ = true;
-    ::kill(::getpid(), SIGINT);
-  };
+  hooks.on_fatal_error =
+      std::bind_front(&Application::fail, this, "stopping because the commit log cannot be used any more");
   HANSA_TRY(cluster_, BucketBootstrap::open(cluster_environment(), config_, server_->port(), std::move(hooks)));
   peer_handler_ = cluster_->client_port_handler();
   return {};
@@ -256,6 +259,9 @@ Result<void> Application::start_node() {
   const auto stop = [this] { return should_abort_start(); };
   HANSA_CHECK(config_.storage.bucket ? open_bucket() : open_cluster());
   if (cluster_) cluster_->configure(ports, options);
+  if (cluster_)
+    options.cluster->on_refusal =
+        std::bind_front(&Application::fail, this, "stopping because the cluster refuses this node");
   options.on_metadata_thread = io::asio::lower_priority;
   Result<std::unique_ptr<node::Node>> started = make_error(ErrorCode::internal, "the node did not start");
   io::asio::run_until_stopped(loops_->executor(0), start_into(ports, std::move(options), &started), stop);

@@ -64,6 +64,7 @@ class Application {
   Result<void> start_node();
   Result<void> open_cluster();
   Result<void> open_bucket();
+  void fail(std::string_view message, const Error& error);  // Logs both and ends run(). Callable from any thread.
   ClusterEnvironment cluster_environment();
   io::Task<http::Response> handle(http::Request& request);
   bool should_abort_start();

@@ -6,12 +6,12 @@
 #include "pki/files.h"
 #include "server/close_scope.h"
 #include "server/cluster_settings.h"
+#include "server/contact_loop.h"
 
 namespace hansa::server {
 namespace {
 
 constexpr std::size_t member_id_bytes = 8;
-constexpr io::Duration contact_record_interval = std::chrono::seconds(5);
 constexpr std::size_t placeholder_secret_bytes = 32;
 
 Result<std::string> read_cluster_secret(io::Disk& disk, const std::string& key, const std::string& path) {
@@ -120,27 +120,11 @@ void BucketBootstrap::configure(node::Ports& ports, node::Options& options) {
 void BucketBootstrap::run(node::Node& node) {
   scope_ = std::make_unique<io::TaskScope>(env_.loops.executor(0));
   env_.loops.executor(0).post([this, &node] {
-    scope_->spawn("record the last contact", contact_loop(node));
+    scope_->spawn("record the last contact",
+                  contact_loop(node, env_.log, std::bind_front(&BucketConnection::record_contact, connection_.get())));
     scope_->spawn("check the store", connection_->check_existing_store());
     if (!loaded_.empty()) scope_->spawn("reload certificates", refresh_loop(node));
   });
-}
-
-io::Task<void> BucketBootstrap::contact_loop(node::Node& node) {
-  io::BootTime recorded;
-  while (true) {
-    auto record = [&]() -> Result<void> {
-      const auto health = node.status().metadata;
-      if (!health || !health->passed_once || health->last_barrier == recorded) return {};
-      HANSA_CHECK(connection_->record_contact(*health));
-      recorded = health->last_barrier;
-      return {};
-    };
-    const auto done = co_await io::blocking(io::Pool::disk, std::move(record));
-    if (!done) env_.log.debug("failed to record the last contact with the metadata", {{"error", done.error().message}});
-    const auto slept = co_await io::sleep_for(contact_record_interval);
-    if (!slept) co_return;
-  }
 }
 
 void BucketBootstrap::stop_listening() {

@@ -50,7 +50,6 @@ class BucketBootstrap final : public MemberBootstrap {
   Result<void> open_peers();
   Result<void> reload_certificates(node::Node& node);
   io::Task<void> refresh_loop(node::Node& node);
-  io::Task<void> contact_loop(node::Node& node);
 
   ClusterEnvironment env_;
   const config::Config& config_;

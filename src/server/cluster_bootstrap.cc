@@ -12,8 +12,10 @@
 #include "pki/join_token.h"
 #include "server/close_scope.h"
 #include "server/cluster_discovery.h"
+#include "server/contact_loop.h"
 #include "server/container.h"
 #include "server/data_directory.h"
+#include "server/last_contact.h"
 
 namespace hansa::server {
 namespace {
@@ -46,6 +48,14 @@ node::VoterSummary voter_status_of(const managed_etcd::ManagedEtcd& supervisor) 
 node::OwnVoter own_voter_of(const managed_etcd::ManagedEtcd& supervisor) {
   managed_etcd::VoterDuty duty = supervisor.duty();
   return {.wait = std::move(duty.wait), .error = std::move(duty.error), .down = duty.down};
+}
+
+// The identity of a managed etcd is that of its cluster.
+std::string metadata_place(const config::Config& config) {
+  if (!config.cluster.etcd) return "managed etcd";
+  std::string text = config.cluster.etcd->prefix;
+  for (const auto& settings : external_endpoints(*config.cluster.etcd, 0)) text += " " + settings.endpoint;
+  return text;
 }
 
 Error not_a_member(const std::string& root) {
@@ -256,12 +266,33 @@ node::ClusterOptions ClusterBootstrap::options() const {
   return out;
 }
 
+// After a change of the external etcd's settings, silence is more likely a mistake in them than an outage.
+std::optional<node::ClusterOptions::LastBarrier> ClusterBootstrap::last_barrier() const {
+  const auto contact = read_last_contact(env_.disk, config_.storage.root);
+  if (!contact || contact->cluster != (directory_ ? directory_->cluster : "") ||
+      contact->places != metadata_place(config_))
+    return std::nullopt;
+  const io::Duration age = env_.clock.wall() - contact->at;
+  if (age < io::Duration::zero() || age >= config_.cluster.max_staleness) return std::nullopt;
+  return node::ClusterOptions::LastBarrier{.began = {env_.clock.boot().since_boot - age},
+                                           .revision = contact->revision};
+}
+
+Result<void> ClusterBootstrap::record_contact(const meta::StoreHealth& health) const {
+  return write_last_contact(env_.disk, config_.storage.root,
+                            {.cluster = directory_ ? directory_->cluster : "",
+                             .places = metadata_place(config_),
+                             .at = env_.clock.wall() - (env_.clock.boot() - health.last_barrier),
+                             .revision = health.applied});
+}
+
 void ClusterBootstrap::configure(node::Ports& ports, node::Options& node_options) {
   ports.peers = peers_.get();
   ports.url_prober = url_prober_.get();
   ports.peer_directory = &peer_directory_;
   ports.channels = runtime_->channels();
   node_options.cluster = options();
+  node_options.cluster->last_barrier = last_barrier();
   if (!etcd_) return;
   // The node's startup may wait for the local etcd, and the regular supervision needs a started node. So supervise etcd
   // separately until then.
@@ -290,6 +321,8 @@ void ClusterBootstrap::run(node::Node& node) {
       });
     }
     scope_->spawn("care", refresh_loop());
+    scope_->spawn("record the last contact",
+                  contact_loop(node, env_.log, std::bind_front(&ClusterBootstrap::record_contact, this)));
   });
 }
 

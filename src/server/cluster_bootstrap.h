@@ -64,6 +64,8 @@ class ClusterBootstrap final : public MemberBootstrap {
   Result<std::string> join_url() const;
   // Writes a metadata backup to `file` and <file>.json, and returns a summary for the operator.
   io::Task<Result<std::string>> backup(std::string file);
+  std::optional<node::ClusterOptions::LastBarrier> last_barrier() const;
+  Result<void> record_contact(const meta::StoreHealth& health) const;
   Result<void> enter_cluster(const std::string& join, const std::function<bool()>& stop);
   void prepare_metadata();
   AddressCheck make_address_check() const;

@@ -1,5 +1,5 @@
-// A node on a bucket records in its directory when it last confirmed its view. With that record it can start during an
-// outage, when it cannot read the cluster's descriptor, and serve pulls for the rest of cluster.maxStaleness.
+// A member records in its directory when it last confirmed its view. With that record it can start during an outage of
+// the bucket or of etcd, and serve pulls for the rest of cluster.maxStaleness.
 //
 // Thread safety: the functions keep no state. They block.
 #pragma once

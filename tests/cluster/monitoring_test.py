@@ -154,6 +154,7 @@ class Monitoring(ct.SharedCluster):
             self.wait_metrics(down=1, degraded=1, members_alive=1, voters=3, voters_responding=1)
             self.wait_status(DOWN, 'down: 1 of 3 members are alive; no etcd leader responds')
             self.cluster.kill(1)
+            (self.one.data / 'last-contact.json').unlink()  # Otherwise it would soon serve from its view.
             self.cluster.start(1, wait=False)
             self.wait_status(DOWN, 'down: this node is starting .*quorum')
             self.assertEqual(json.loads(self.command('status', '--json').stdout)['health'], 'down')

@@ -79,6 +79,27 @@ class FirstReadiness(ct.TestCase):
         cluster.start(3)
         self.assertNotEqual(cluster.etcd_status(three).get('leader', '0'), '0')
 
+    def test_former_member_is_ready_without_a_quorum_once_its_etcd_runs(self):
+        cluster = self.cluster(kind=ct.DisposableCluster)
+        one, client = cluster.nodes[0], ct.Node(cluster.urls[0], 60.0)
+        digest, blobs = client.push_image('app', 'v1')
+        client.close()
+        for node in cluster.nodes:
+            cluster.kill(node.number, etcd=True)
+        cluster.start(1)
+        self.assertTrue(one.etcd_pid)
+        self.assertEqual(client.tag('app', 'v1'), (digest, True))
+        for blob in blobs:
+            client.blob('app', blob)
+        client.expect(503, 'POST', f'/v2/app/blobs/uploads/?digest={ht.sha256(b"new")}', b'new', ht.OCTETS)
+        self.assertIn('down', cluster.hansa('cluster', 'status', one.config, check=False).stdout)
+        pid = one.pid
+        for number in (2, 3):
+            cluster.start(number)
+        cluster.wait(lambda: cluster.hansa('cluster', 'status', one.config).stdout, SECONDS, 'the cluster is healthy')
+        digest, _ = client.push_image('app', 'v2')
+        self.assertEqual((ct.Node(cluster.urls[2], 60.0).tag('app', 'v2'), one.pid), ((digest, False), pid))
+
     def test_volumes_that_are_replaced_as_fast_as_readiness_allows_lose_no_blob(self):
         cluster = self.cluster(kind=rt.ReplicaCluster, own=[{}] * 3, extra={'cluster': {'replicas': 2}})
         client = ct.Node(cluster.urls[0], 60.0)

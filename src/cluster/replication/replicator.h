@@ -165,7 +165,7 @@ class Replicator {
 
   // The state of the scan and of the feed. This and all following fields are used only on the executor.
   bool scanned_ = false;
-  catalog::Revision scanned_at_ = 0;        // The revision at which the last finished scan began.
+  catalog::Revision scanned_at_ = 0;  // The revision at which the last finished scan began.
   // The value of assignments_ at that scan, if it had to omit manifests that could not be loaded.
   std::optional<std::uint64_t> scanned_with_gaps_;
   bool scan_again_ = false;                 // Another scan must follow the one that is running.

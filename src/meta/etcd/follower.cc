@@ -65,6 +65,13 @@ void EtcdStore::publish_position() {
   });
 }
 
+bool EtcdStore::resume_view(Revision revision) {
+  const auto position = replica_->position();
+  if (must_load_ || health().loading || position.origin.empty() || position.revision < revision) return false;
+  publish_position();
+  return true;
+}
+
 io::Task<void> EtcdStore::follow_loop() {
   io::TaskContext& outer = co_await io::current_context();
   while (!outer.cancelled()) {

@@ -83,6 +83,9 @@ class Store : public ReplicatedStore {
   // Replaces the list of endpoints. An unchanged list costs nothing, and an empty or invalid list is logged and
   // ignored.
   virtual void set_endpoints(std::vector<ChannelSettings> endpoints) = 0;
+  // Lets snapshots use the view of an earlier process before etcd has confirmed it, as they do during any other outage.
+  // Returns false if the view is incomplete or older than `revision`. Call it on the store's executor.
+  virtual bool resume_view(Revision revision) = 0;
 };
 
 }  // namespace hansa::meta::etcd

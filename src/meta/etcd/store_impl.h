@@ -75,6 +75,7 @@ class EtcdStore final : public Store {
   void resync(std::string_view why) override;
   io::Task<Result<void>> clear_alarm() override;
   void set_endpoints(std::vector<ChannelSettings> endpoints) override;
+  bool resume_view(Revision revision) override;
   io::Task<void> close() override;
 
  private:
