@@ -260,9 +260,13 @@ std::optional<int> EtcdProcess::running() {
   if (int status = 0; ::waitpid(pid, &status, WNOHANG) == pid) last_exit_ = exit_text(status);
   const std::string started(end + 1, text->data() + text->size());
   const auto stat = stat_of(pid);
-  // It has ended since the call above.
-  if (int status = 0; stat && stat->state == 'Z' && ::waitpid(pid, &status, WNOHANG) == pid)
-    last_exit_ = exit_text(status);
+  if (stat && stat->state == 'Z') {
+    int status = 0;
+    const pid_t reaped = ::waitpid(pid, &status, WNOHANG);
+    // The main thread is a zombie while the other threads are still exiting, and they still hold etcd's ports.
+    if (reaped == 0) return pid;
+    if (reaped == pid) last_exit_ = exit_text(status);
+  }
   if (!stat || stat->state == 'Z' || !started.starts_with(stat->started + "\n")) return std::nullopt;
   // The pid file in a copied directory refers to the etcd of the original, so check the data directory. A process that
   // has just been started may have no command line yet, because exec is still in progress.
