@@ -518,6 +518,7 @@ components:
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         under_replicated_blobs: {type: integer}
         unavailable_blobs: {type: integer}
+        counting_blobs: {type: boolean, description: More blobs may be unavailable than have been counted so far.}
         layout:
           type: object
           properties:

@@ -277,7 +277,14 @@ int forget_member(const ClusterArguments& arguments, const config::Config& confi
   if (!answer) return fail(answer.error());
   const auto status = nlohmann::json::parse(*answer, nullptr, false);
   const auto unavailable = status.is_object() ? status.value("unavailable_blobs", std::uint64_t{0}) : 0;
-  if (unavailable == 0 || arguments.discard_blobs) return show_answer(config, "cluster forget " + arguments.member);
+  const bool counting = status.is_object() && status.value("counting_blobs", false);
+  if ((unavailable == 0 && !counting) || arguments.discard_blobs)
+    return show_answer(config, "cluster forget " + arguments.member);
+  if (unavailable == 0) {
+    return fail(make_error(ErrorCode::unavailable,
+                           "nothing was changed, because the blobs that only members which are down have are still "
+                           "being counted; try again in a minute"));
+  }
   return fail(make_error(ErrorCode::precondition,
                          "nothing was changed, because only members that are down have " +
                              format_count(unavailable, "blob", "blobs") +

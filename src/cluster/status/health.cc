@@ -109,12 +109,6 @@ bool is_any_down(const StatusInput& input) {
   return std::ranges::any_of(input.members, [](const auto& one) { return one.state.in_layout && !one.state.alive; });
 }
 
-bool may_have_uncounted_losses(const StatusInput& input) {
-  const auto down =
-      std::ranges::count_if(input.members, [](const auto& one) { return one.state.in_layout && !one.state.alive; });
-  return is_partial(input) && input.blobs.outdated && static_cast<std::uint64_t>(down) >= input.layout.replicas;
-}
-
 // Returns a blob that `leaver` may have, and whose other live members all report that they lack it. A draining member
 // outside the layout is assigned nothing, but may still have any blob.
 std::optional<oci::Digest> find_sole_assigned_replica(const StatusInput& input, const MemberFigures& leaver,
@@ -383,6 +377,12 @@ std::uint64_t unavailable_blobs(const StatusInput& input) {
     if (member.condition) most = std::max(most, member.condition->unobtainable_blobs);
   }
   return most;
+}
+
+bool may_have_uncounted_losses(const StatusInput& input) {
+  const auto down =
+      std::ranges::count_if(input.members, [](const auto& one) { return one.state.in_layout && !one.state.alive; });
+  return is_partial(input) && input.blobs.outdated && static_cast<std::uint64_t>(down) >= input.layout.replicas;
 }
 
 std::vector<Drift> drift(const StatusInput& input) {

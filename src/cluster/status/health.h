@@ -93,6 +93,8 @@ std::uint64_t under_replicated_blobs(const StatusInput& input);
 
 // Returns how many referenced blobs only members that are down can have. It may be a lower bound.
 std::uint64_t unavailable_blobs(const StatusInput& input);
+// Returns true if enough members are down to make blobs unavailable, and the count does not include them all yet.
+bool may_have_uncounted_losses(const StatusInput& input);
 
 // Returns true if a member counts as alive. Leases do not expire or renew while the metadata store is unreachable, so
 // the heartbeats alone decide then.

@@ -137,7 +137,8 @@ Json history_of(const StatusInput& input) {
 // Replaces the fields about replicas and voters, which a cluster on a bucket does not have.
 void describe_bucket(Json& status, const std::string& bucket) {
   status["bucket"] = object_of(bucket);
-  for (const char* field : {"layout", "under_replicated_blobs", "unavailable_blobs", "voters", "balancing"})
+  for (const char* field :
+       {"layout", "under_replicated_blobs", "unavailable_blobs", "counting_blobs", "voters", "balancing"})
     status.erase(field);
   for (Json& member : status["members"]) {
     for (const char* field : {"in_layout", "watermark", "repair", "zone", "weight", "share", "disk_full"})
@@ -199,6 +200,7 @@ std::string status_json(const StatusInput& input) {
               {"health", to_string(health_of(input))},
               {"under_replicated_blobs", under_replicated_blobs(input)},
               {"unavailable_blobs", unavailable_blobs(input)},
+              {"counting_blobs", may_have_uncounted_losses(input)},
               {"degraded", problems_of(input)},
               {"drift", drift_of(input)},
               {"balancing", input.balancing},

@@ -8,6 +8,7 @@
 //   health                       "healthy", "degraded" or "down"; see Health
 //   under_replicated_blobs       see under_replicated_blobs()
 //   unavailable_blobs            see unavailable_blobs()
+//   counting_blobs               see may_have_uncounted_losses()
 //   members[]
 //     id, name, url, peer, version, alive, in_layout
 //     ready, unready_reason      what its /readyz says; null if a live member does not report it
