@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "accounts/suspension.h"
 #include "admin/admin_socket.h"
 #include "backup/restore.h"
 #include "cli/backup_parts.h"
@@ -213,7 +214,23 @@ Result<std::vector<std::string>> restore_commit_log(const RestoreArguments& argu
                       "the node of this configuration is running, and a restore would stop every node of the "
                       "cluster; stop all nodes first");
   }
-  return OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer);
+  if (arguments.discard_newer && arguments.credentials.empty()) {
+    return make_error(ErrorCode::precondition,
+                      "nothing was restored, because the discarded changes may include the revocation of an API key or "
+                      "of a cache node.\nAdd --credentials suspend to refuse all of them until you have enabled them "
+                      "again, or --credentials keep to leave them valid");
+  }
+  HANSA_TRY(auto notes, OfflineNode(config, log).restore_log(arguments.source, arguments.discard_newer));
+  if (arguments.credentials.empty()) return notes;
+  OfflineNode offline(config, log);
+  auto ended = offline.start();
+  if (ended) {
+    ended = run_interruptible(offline.executor(),
+                              accounts::end_restored_logins(offline.node().accounts(), suspends(arguments)));
+  }
+  if (!ended) return std::move(ended).error().with_context("failed to end the restored logins; run the command again");
+  notes.push_back(logins_note(arguments));
+  return notes;
 }
 
 Result<void> restore_generation(const RestoreArguments& arguments, const config::Config& config, Logger& log) {

@@ -158,6 +158,25 @@ class LastEntry(bt.TestCase):
         shutil.rmtree(self.first.root)
         self.store.delete(sorted(key for key in self.store.own('log') if '/entry/' in key)[-2])
         self.assertIn('--discard-newer', bt.hansa(self.first, *RESTORE, check=False).stderr)
-        self.assertIn('Discarded at least 2 log entries', bt.hansa(self.first, *RESTORE, '--discard-newer').stdout)
+        self.assertIn('--credentials', bt.hansa(self.first, *RESTORE, '--discard-newer', check=False).stderr)
+        restored = bt.hansa(self.first, *RESTORE, '--discard-newer', '--credentials', 'keep')
+        self.assertIn('Discarded at least 2 log entries', restored.stdout)
         self.first.start()
         bt.pull(bt.client(self.first), 'app', 'v1', self.image)
+
+
+class LostRevocation(bt.TestCase):
+    def test_restore_can_suspend_the_key_that_it_brings_back(self):
+        config = self.store.config() | {'http': {'auth': {'apikey': True}}}
+        server = self.server(users={'ann': 'secret'}, config=config)
+        key = json.loads(server.request('POST', '/zot/auth/apikey', '{}', user='ann').body)
+        before = set(self.store.own('log'))
+        self.assertEqual(server.request('DELETE', f'/zot/auth/apikey?id={key["uuid"]}', user='ann').status, 200)
+        server.stop(signal.SIGKILL)
+        shutil.rmtree(server.root)
+        for name in set(self.store.own('log')) - before:
+            self.store.delete(name)
+        bt.hansa(server, *RESTORE, '--discard-newer', '--credentials', 'suspend')
+        server.start()
+        self.assertEqual(server.request('GET', '/v2/', user=f'ann:{key["apiKey"]}').status, 401)
+        self.assertTrue(json.loads(bt.hansa(server, 'auth', 'keys', '--json').stdout)['apiKeys'][0]['suspended'])

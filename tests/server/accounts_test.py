@@ -248,7 +248,7 @@ class Administration(AccountsCase):
 
     def test_the_command_lists_and_revokes_and_the_audit_log_has_no_secret(self):
         browser, bob, key = self.log_in('ann'), self.log_in('bob'), self.new_key(label='a\x1b[2Jb')
-        self.assertRegex(self.hansa('keys').stdout, rf'{key["uuid"]} +ann +never +never +a\\u001b\[2Jb')
+        self.assertRegex(self.hansa('keys').stdout, rf'{key["uuid"]} +ann +never +never +- +a\\u001b\[2Jb')
         [session] = json.loads(self.hansa('sessions', '--user', 'bob', '--json').stdout)['sessions']
         self.assertEqual(self.hansa('revoke', check=False).returncode, 2)
         self.assertIn('no API key', self.hansa('revoke', '--key', 'unknown', check=False).stderr)

@@ -203,13 +203,15 @@ class Restorer {
           "a backup of the table. ";
     }
     if (chosen_ != newest()) text += "`hansa restore --log latest CONFIG` keeps the newest state. ";
-    return make_error(ErrorCode::precondition, text + "To accept the loss, add --discard-newer");
+    return make_error(ErrorCode::precondition,
+                      text + "To accept the loss, add --discard-newer and --credentials keep|suspend");
   }
 
   io::Task<Error> divergence_error() {
     std::string text =
         "the commit log has forked, and no state has everything that was acknowledged. Choose one with "
-        "`hansa restore --log NAME --discard-newer CONFIG`, and push the other images again:";
+        "`hansa restore --log NAME --discard-newer --credentials keep|suspend CONFIG`, and push the other "
+        "images again:";
     std::vector<Position> seen;
     for (const RestoreSource* source : usable_) {
       if (std::ranges::find(seen, source->state.position) != seen.end()) continue;
