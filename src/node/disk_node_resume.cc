@@ -23,7 +23,7 @@ io::Task<Result<bool>> DiskNode::resume_without_quorum() {
   if (!reached && reached.error().code == ErrorCode::cancelled) co_return reached.error();
   if (reached || !is_outage(reached.error()) || etcd_store_->health().reachable) co_return false;
   if (!etcd_store_->resume_view(options_.cluster->last_barrier->revision)) co_return false;
-  HANSA_CO_CHECK(open_catalog_now(*etcd_store_));
+  HANSA_CO_CHECK(open_catalog_now(*etcd_store_, options_.cluster->last_barrier->began));
   bool unchanged = false;
   {
     HANSA_CO_TRY(auto view, catalog_->snapshot());
@@ -40,7 +40,6 @@ io::Task<Result<bool>> DiskNode::resume_without_quorum() {
   }
   HANSA_CO_CHECK(check_identity());
   observed_store_->hold_commits(true);
-  catalog_->inherit_barrier(options_.cluster->last_barrier->began);
   HANSA_CO_CHECK(open_cluster_runtime());
   ports_.log.warn("starting from the local view because etcd has no quorum; serving only pulls until it has one");
   co_return true;

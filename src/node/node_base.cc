@@ -65,12 +65,13 @@ meta::etcd::StoreOptions NodeBase::etcd_options() const {
 
 io::Task<Result<void>> NodeBase::open_catalog(meta::ReplicatedStore& store) {
   HANSA_CO_CHECK(co_await store.ready());
-  co_return open_catalog_now(store);
+  const auto* view = dynamic_cast<const meta::InheritedView*>(&store);
+  co_return open_catalog_now(store, view != nullptr ? view->inherited_barrier() : std::nullopt);
 }
 
-Result<void> NodeBase::open_catalog_now(meta::ReplicatedStore& store) {
+Result<void> NodeBase::open_catalog_now(meta::ReplicatedStore& store, std::optional<io::BootTime> inherited_barrier) {
   catalog::Catalog::Read read = [&store] { return store.read(); };
-  observed_store_ = std::make_unique<ObservedStore>(store, ports_.clock);
+  observed_store_ = std::make_unique<ObservedStore>(store, ports_.clock, inherited_barrier);
   HANSA_TRY(catalog_,
             catalog::Catalog::open(*observed_store_, std::move(read), view_, ports_.clock, ports_.random, ports_.log));
   return check_metadata_format();

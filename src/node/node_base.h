@@ -78,7 +78,8 @@ class NodeBase : public Node {
   meta::etcd::StoreOptions etcd_options() const;
   // Waits for the store and opens the catalog on it.
   io::Task<Result<void>> open_catalog(meta::ReplicatedStore& store);
-  Result<void> open_catalog_now(meta::ReplicatedStore& store);
+  // Does not wait. The limit on stale reads counts from `inherited_barrier`; see meta::InheritedView.
+  Result<void> open_catalog_now(meta::ReplicatedStore& store, std::optional<io::BootTime> inherited_barrier);
   // Fails with ErrorCode::unsupported if this version lacks the format of the catalog.
   Result<void> check_metadata_format();
   // Fails with ErrorCode::precondition if the catalog is that of an unfinished restore, unless Options::restoring.

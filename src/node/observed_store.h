@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "io/clock.h"
 #include "io/outcome_counter.h"
+#include "meta/inherited_view.h"
 #include "meta/store.h"
 
 namespace hansa::node {
@@ -22,10 +23,12 @@ inline constexpr io::Duration outage_after = std::chrono::seconds(3);
 // The time between two failed attempts counts as running time only up to this limit.
 inline constexpr io::Duration max_counted_gap = std::chrono::milliseconds(1500);
 
-class ObservedStore final : public meta::MetadataStore {
+class ObservedStore final : public meta::MetadataStore, public meta::InheritedView {
  public:
-  ObservedStore(meta::MetadataStore& store, io::Clock& clock) : store_(store), clock_(clock) {}
+  ObservedStore(meta::MetadataStore& store, io::Clock& clock, std::optional<io::BootTime> inherited_barrier)
+      : store_(store), clock_(clock), inherited_barrier_(inherited_barrier) {}
 
+  std::optional<io::BootTime> inherited_barrier() const override { return inherited_barrier_; }
   io::Task<Result<meta::BarrierResult>> barrier() override;
   io::Task<Result<meta::CommitOutcome>> commit(meta::Commit commit) override;
   Result<std::unique_ptr<meta::Snapshot>> snapshot() override { return store_.snapshot(); }
@@ -48,6 +51,7 @@ class ObservedStore final : public meta::MetadataStore {
 
   meta::MetadataStore& store_;
   io::Clock& clock_;
+  const std::optional<io::BootTime> inherited_barrier_;
   io::OutcomeCounter barriers_;
   io::OutcomeCounter commits_;
   std::atomic<bool> held_ = false;

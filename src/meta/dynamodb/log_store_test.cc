@@ -91,7 +91,7 @@ TEST_P(LogStoreOnServers, CommitsReachOtherNodesAndSurviveACheckpointAndARestore
   EXPECT_TRUE(get(start("third"), "a") == largest);
   stop_all();
 
-  const auto report = real_.run(restore(ports(), options("restore"), ""));
+  const auto report = real_.run(restore(ports(), options("restore"), {}));
   ASSERT_TRUE(report) << report.error().message;
   Store& again = start("first");
   EXPECT_EQ(get(again, "b"), "after the checkpoint");
