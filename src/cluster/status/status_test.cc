@@ -382,6 +382,7 @@ TEST(ClusterStatus, DocumentHasTheDocumentedFields) {
   EXPECT_EQ(first.at("repair"), (Json{{"pending", 0},
                                       {"pending_bytes", 0},
                                       {"fetched_bytes", 0},
+                                      {"scanning", false},
                                       {"seconds_left", nullptr},
                                       {"surplus", 0},
                                       {"surplus_bytes", 0}}));
