@@ -209,6 +209,7 @@ Result<ManagedEtcd::LocalVoter> ManagedEtcd::inspect() {
 io::Task<Result<void>> ManagedEtcd::reconcile_local_voter() {
   auto inspect_local = [this] { return inspect(); };
   HANSA_CO_TRY(const LocalVoter state, co_await io::blocking(io::Pool::programs, std::move(inspect_local)));
+  process_running_ = state.ours && state.running;
   // Do this before reading the catalog, which may be loading its view and waiting for this etcd.
   if (state.ours && !state.running) co_return co_await restart_or_archive(*state.marker);
   std::optional<RegistrationEntry> registration;

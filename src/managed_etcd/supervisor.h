@@ -172,6 +172,7 @@ class ManagedEtcd {
   std::atomic<std::uint64_t> certificate_generation_ = 0;
   std::map<std::string, io::MonotonicTime> dead_since_;      // By node id.
   std::map<std::uint64_t, io::MonotonicTime> silent_since_;  // By etcd member id.
+  std::atomic<bool> process_running_ = false;                // At the last inspection.
   bool peer_url_checked_ = false;
   bool old_copy_ = false;
   std::string last_error_;  // The error of the last round, so that a repeated error is logged only once.

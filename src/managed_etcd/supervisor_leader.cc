@@ -400,7 +400,8 @@ VoterDuty ManagedEtcd::duty() const {
   const MutexLock guard(mutex_);
   if (polled_) return duty_of(cluster_, options_.node);
   const bool was_voter = std::ranges::count(known_urls_, client_url(options_.etcd)) > 0;
-  return {.wait = "is waiting for the list of etcd's voters", .down = was_voter};
+  // An etcd that starts without a quorum answers no client, so only its process shows that it is ready to vote.
+  return {.wait = "is waiting for the list of etcd's voters", .down = was_voter && !process_running_};
 }
 
 std::set<std::string> ManagedEtcd::needed() const {
