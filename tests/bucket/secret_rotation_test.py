@@ -35,7 +35,7 @@ class OnABucket(bt.TestCase):
         return config
 
     def token(self, server):
-        response = server.request('GET', '/v2/_hansa/token?scope=repository:private:pull,push', user='ann')
+        response = server.request('GET', '/v2/_hansa/token?scope=repository:private:pull,push', user='ann:word')
         return {'Authorization': 'Bearer ' + json.loads(response.body)['token']}
 
     def test_requests_uploads_and_tokens_outlast_the_rotation(self):
@@ -43,7 +43,9 @@ class OnABucket(bt.TestCase):
             (self.directory / name).write_text(os.urandom(32).hex())
         rights = {'**': {'anonymousPolicy': ht.ALL_ACTIONS}, 'private': {'defaultPolicy': ht.ALL_ACTIONS}}
         more = {'http': {'accessControl': {'repositories': rights}, 'externalUrl': 'http://registry.example'}}
-        servers = [self.server(name, users={'ann': 'word'}, config=self.configure(self.store.config() | more, ('old', None)))
+        ht.htpasswd(self.directory / 'htpasswd', {'ann': 'word'})  # A restart ends tokens for a line with another salt.
+        more['http']['auth'] = {'htpasswd': {'path': str(self.directory / 'htpasswd')}}
+        servers = [self.server(name, config=self.configure(self.store.config() | more, ('old', None)))
                    for name in ('one', 'two')]
         old_token = self.token(servers[0])
         self.assertIn('cluster.acceptedSecretFile', self.refused_start(self.configure(self.store.config(), STEPS[1])))
