@@ -84,21 +84,6 @@ io::Task<http::Response> refuse_peer_request() {
   co_return response;
 }
 
-// Adds advice for the operator to a startup error, which by itself only names a file.
-Error explain_start(Error error, const std::string& root) {
-  std::string advice;
-  switch (error.code) {
-    case ErrorCode::out_of_space: advice = "; free some space on this disk"; break;
-    case ErrorCode::io:
-    case ErrorCode::not_found:
-      advice = "; the directory must exist or be creatable, and be writable for this user (see storage.rootDirectory)";
-      break;
-    default: break;
-  }
-  error.message += advice;
-  return std::move(error).with_context("failed to start on the data directory " + root);
-}
-
 }  // namespace
 
 void block_signals() {

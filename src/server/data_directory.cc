@@ -138,4 +138,18 @@ Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log
                         "storage.rootDirectory and copy the images into the cluster (skopeo sync)");
 }
 
+Error explain_start(Error error, const std::string& root) {
+  std::string advice;
+  switch (error.code) {
+    case ErrorCode::out_of_space: advice = "; free some space on this disk"; break;
+    case ErrorCode::io:
+    case ErrorCode::not_found:
+      advice = "; the directory must exist or be creatable, and be writable for this user (see storage.rootDirectory)";
+      break;
+    default: break;
+  }
+  error.message += advice;
+  return std::move(error).with_context("failed to start on the data directory " + root);
+}
+
 }  // namespace hansa::server

@@ -42,4 +42,7 @@ Result<void> check_reserved_names(const std::string& root);
 // would delete them. Fails with ErrorCode::precondition if it is the database of an unfinished restore.
 Result<void> check_no_local_images(io::Disk& disk, io::Clock& clock, Logger& log, const std::string& root);
 
+// Adds advice for the operator to a startup error, which by itself only names a file.
+Error explain_start(Error error, const std::string& root);
+
 }  // namespace hansa::server

@@ -75,7 +75,7 @@ io::Task<void> EtcdStore::barrier_loop() {
     served = round.last;
     if (!std::exchange(expiring_, true)) scope_.spawn("expire barriers", expire_loop());
     const BarrierQueue::Ticket newest = co_await barrier_round(round);
-    const io::Duration gap = gap_per_member();
+    const io::Duration gap = by_log_ ? gap_per_member_by_log : gap_per_member_by_read;
     // A gap only helps if it lets callers share a read. It would just delay one whose requests follow each other.
     const bool alone = newest == round.first;
     if (alone && clock_.monotonic() - began <= gap * members_of_slow_read) continue;
@@ -86,10 +86,6 @@ io::Task<void> EtcdStore::barrier_loop() {
     if (!slept) break;
   }
   waiting_.end(make_error(ErrorCode::unavailable, "this node is stopping"));
-}
-
-io::Duration EtcdStore::gap_per_member() const {
-  return by_log_ ? gap_per_member_by_log : gap_per_member_by_read;
 }
 
 // Waits until as many new callers have arrived as the last round answered, counted from the moment of the answer. If a

@@ -130,7 +130,6 @@ class EtcdStore final : public Store {
   io::Task<BarrierQueue::Ticket> barrier_round(Round round);
   void complete_round(const Round& round, io::BootTime began, Revision revision);
   io::Task<void> wait_for_view(HeadRead head, Round round, io::BootTime began);
-  io::Duration gap_per_member() const;
   io::Task<void> linger(BarrierQueue::Ticket newest, std::size_t answered);
   io::Task<void> expire_loop();
   io::Task<Result<void>> wait_for_waiters(BarrierQueue::Ticket after);  // Fails only if cancelled.
