@@ -1,5 +1,7 @@
 #include "meta/etcd/grpc_channel.h"
 
+#include <openssl/crypto.h>
+
 #include <algorithm>
 
 #include "meta/etcd/grpc_watch.h"
@@ -8,6 +10,10 @@ namespace hansa::meta::etcd {
 namespace {
 
 namespace pb = etcdserverpb;
+
+// gRPC's threads may still be reconnecting when the process exits, and would crash if OpenSSL had freed its locks by
+// then. The option has an effect only before the first use of OpenSSL.
+[[maybe_unused]] const int openssl_outlives_exit = ::OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
 void encode(pb::RangeRequest& out, const RangeRequest& in) {
   out.set_key(in.key);
