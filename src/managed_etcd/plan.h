@@ -93,7 +93,7 @@ bool may_stop(const ClusterState& cluster, const std::string& node);
 struct VoterDuty {
   std::string wait = {};   // Not empty if the node should vote, but does not or has not caught up.
   std::string error = {};  // Not empty if the other voters have a quorum in which its voter takes no part.
-  bool down = false;       // It is a voter, and its etcd does not respond.
+  bool down = false;       // It is a voter whose etcd does not respond or, before the first poll, does not run.
 };
 VoterDuty duty_of(const ClusterState& cluster, const std::string& node);
 
