@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 19> scan_rows =
+const std::array<Key, 20> scan_rows =
   {{
     {"extensions.search.cve", feature, built, "",
      "Scan images for vulnerabilities with trivy; off if this section is absent"},
@@ -22,6 +22,8 @@ const std::array<Key, 19> scan_rows =
      "Source of the Java database, in the same form"},
     {"extensions.search.cve.trivy.credentialsFile", text, built, "",
      "Logins for these sources, in the format of extensions.sync.credentialsFile"},
+    {"extensions.search.cve.trivy.allowedHosts", texts, built, "",
+     "Servers that these sources may name, as in extensions.sync.registries[].allowedHosts"},
     {"extensions.search.cve.trivy.certDir", text, built, "",
      "Certificates for these sources, as in extensions.sync.registries[].certDir"},
     {"extensions.search.cve.trivy.vulnSeveritySources", texts, built, "",

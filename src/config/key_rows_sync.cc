@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 51> sync_rows =
+const std::array<Key, 52> sync_rows =
   {{
     {"extensions.sync", object, reloaded, "", "Mirror other registries"},
     {"extensions.sync.enable", boolean, built, "true", "Mirror the registries below"},
@@ -45,6 +45,8 @@ const std::array<Key, 51> sync_rows =
     {"extensions.sync.registries.syncLegacyCosignTags", boolean, built, "true",
      "Copy cosign's .sig, .att and .sbom tags along with an image"},
     {"extensions.sync.registries.tlsVerify", boolean, built, "true", "Verify the upstream's certificate"},
+    {"extensions.sync.registries.allowedHosts", texts, built, "",
+     "host:port of internal servers that the upstream may name as its token service or in redirects (not in zot)"},
     {"extensions.sync.registries.certDir", text, built, "",
      "Directory with CAs in *.crt, and a client certificate in NAME.cert and NAME.key"},
     {"extensions.sync.registries.maxRetries", integer, built, "2", "Retries of a failed request"},

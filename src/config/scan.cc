@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "config/allowed_hosts.h"
 #include "config/section.h"
 #include "upstream/remote/remote_client.h"
 
@@ -69,6 +70,7 @@ std::optional<scan::Settings> read_scan(const Reader& in, Problems& problems) {
   out.java_database = read_database_source(trivy, "javaDBRepository", "ghcr.io/aquasecurity/trivy-java-db", "1");
   out.credentials_file = trivy.text("credentialsFile");
   out.cert_dir = trivy.text("certDir");
+  out.allowed_hosts = read_allowed_hosts(trivy);
   if (const auto count = cve.count("concurrency", 1)) out.concurrency = static_cast<std::size_t>(*count);
   if (const auto count = cve.count("maxAttempts", 1)) out.max_attempts = static_cast<std::uint32_t>(*count);
   out.trivy = read_trivy(trivy);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "config/allowed_hosts.h"
 #include "config/section.h"
 #include "config/units.h"
 #include "mirror/content_rules.h"
@@ -61,6 +62,7 @@ upstream::Settings read_connection(const Section& in) {
   out.urls = in.texts("urls");
   out.tls_verify = in.flag("tlsVerify").value_or(out.tls_verify);
   out.cert_dir = in.text("certDir");
+  out.allowed_hosts = read_allowed_hosts(in);
   out.disable_http2 = in.flag("disableHTTP2").value_or(out.disable_http2);
   read_credential_helper(in, out);
   if (const auto retries = in.count("maxRetries", 0)) out.max_retries = static_cast<int>(*retries);

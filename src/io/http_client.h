@@ -42,6 +42,13 @@ struct HttpTls {
 inline constexpr Duration default_connect_timeout = std::chrono::seconds(5);
 inline constexpr Duration default_idle_timeout = std::chrono::seconds(15);
 
+// Classes of IP addresses, from the most to the least exposed.
+enum class AddressClass : std::uint8_t {
+  public_network,
+  private_network,  // RFC 1918, RFC 6598 and RFC 4193.
+  local,            // Loopback, link-local, multicast and reserved addresses.
+};
+
 struct HttpExchange {
   std::string method = "GET";
   std::string url;  // http or https. The path and the query are sent exactly as they are written.
@@ -54,12 +61,16 @@ struct HttpExchange {
   // supplies or reads bytes does not count.
   Duration idle_timeout = default_idle_timeout;
   bool use_proxy = true;  // False ignores HTTP_PROXY and HTTPS_PROXY, as link-local metadata services require.
+  // The server's address must be of this class or a more exposed one. Behind a proxy, that applies to the addresses to
+  // which its name resolves on this machine.
+  AddressClass deepest_address = AddressClass::local;
 };
 
 struct HttpAnswer {
   int status = 0;
   HttpHeaders headers;
   std::shared_ptr<ByteSource> body;  // Never null. Dropping it before the end closes the connection.
+  AddressClass server_address = AddressClass::public_network;  // Behind a proxy it is unknown, and counts as public.
 };
 
 class HttpClient {
@@ -68,6 +79,7 @@ class HttpClient {
   // Returns the response, whatever its status, once the headers have arrived. Fails with
   // - ErrorCode::unavailable if no connection was made, so that the server has not seen the request,
   // - ErrorCode::denied if the TLS handshake failed because of a certificate,
+  // - ErrorCode::precondition if HttpExchange::deepest_address forbids the server, which has not seen the request,
   // - ErrorCode::invalid if the URL, a header or a TLS file is unusable,
   // - ErrorCode::disconnected, timeout or cancelled, after which the server may or may not act on the request.
   virtual Task<Result<HttpAnswer>> send(HttpExchange request) = 0;

@@ -57,10 +57,21 @@ Result<void> verify_with(const Provider& provider, const Token& token) {
   return verify_signature(token, provider.keys);
 }
 
+cloud::OutgoingPolicy outgoing_policy_of(const IssuerOptions& options) {
+  cloud::OutgoingPolicy policy{.origins = {},
+                               .verifies_tls = options.tls.verify,
+                               .allowed_hosts = options.allowed_hosts,
+                               .key = options.allowed_hosts_key};
+  for (const std::string& configured : {options.issuer, discovery_url(options)}) {
+    if (const auto url = cloud::parse_url(configured)) policy.origins.push_back(url->origin);
+  }
+  return policy;
+}
+
 }  // namespace
 
 Issuer::Issuer(io::HttpClient& http, io::Clock& clock, Logger& log, IssuerOptions options, io::Disk* disk)
-    : http_(http),
+    : http_(http, outgoing_policy_of(options)),
       clock_(clock),
       disk_(disk),
       options_(std::move(options)),

@@ -14,6 +14,7 @@
 
 #include "base/log.h"
 #include "base/result.h"
+#include "cloud/guarded_client.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/http_client.h"
@@ -34,6 +35,8 @@ struct IssuerOptions {
   // A file with a bearer token for the requests of both documents, or empty. It is read for each fetch, because such
   // tokens rotate. See may_receive_token().
   std::string token_file = {};
+  std::vector<std::string> allowed_hosts = {};  // These two become the cloud::OutgoingPolicy.
+  std::string allowed_hosts_key = "allowedHosts";
 
   // Returns true if a token with these claims says that it comes from this provider.
   bool is_named_by(const Claims& claims) const;
@@ -75,6 +78,8 @@ class Issuer {
   std::shared_ptr<const Provider> fresh_provider() { return cache_.fresh(); }
 
   const IssuerOptions& options() const { return options_; }
+  // Returns the client for requests to the endpoints that the provider publishes.
+  cloud::GuardedClient& http() { return http_; }
 
   // Checks the issuer, the audience, the times and the signature. A token must have an expiry, and `audiences` must not
   // be empty. Returns the documents with which the token was verified. Fails like provider(), or with
@@ -85,7 +90,7 @@ class Issuer {
  private:
   io::Task<Result<Provider>> fetch();
 
-  io::HttpClient& http_;
+  cloud::GuardedClient http_;
   io::Clock& clock_;
   io::Disk* const disk_;
   const IssuerOptions options_;

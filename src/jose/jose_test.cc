@@ -261,7 +261,9 @@ TEST_F(IssuerTest, KeepsItsTokenFromAnotherOriginThatTheDocumentNames) {
   server.answer(200, json{{"issuer", server.url()}, {"jwks_uri", other.url() + "/keys"}}.dump());
   other.answer(403);
   Issuer private_issuer(ports.net.client(), ports.clock, log,
-                        {.issuer = server.url(), .token_file = ports.write_file("token", "secret")},
+                        {.issuer = server.url(),
+                         .token_file = ports.write_file("token", "secret"),
+                         .allowed_hosts = {other.url().substr(other.url().rfind('/') + 1)}},
                         &ports.ports().disk);
   EXPECT_THAT(outcome(ports.run(private_issuer.provider())), HasSubstr("403 to a request without a token"));
   EXPECT_THAT(other.requests().at(0), ::testing::Not(HasSubstr("secret")));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.h"
 #include "cloud/json_fields.h"
 #include "crypto/base64.h"
 #include "jose/json.h"
@@ -106,7 +107,8 @@ Result<void> verify_signature(const Token& token, const KeySet& keys) {
   std::size_t tried = 0;
   for (const PublicKey& key : keys) {
     if ((!token.key_id.empty() && !key.id.empty() && key.id != token.key_id) || !key.permits(token.algorithm)) continue;
-    if (key.verifies(token.algorithm, token.signed_text, token.signature)) return {};
+    if (key.verifies(token.algorithm, token.signed_text, token.signature) || mutant(Mutant::signature_unchecked))
+      return {};
     if (++tried == max_keys_tried) break;
   }
   return refusal(tried == 0 ? "names no known key that permits its algorithm" : "has a wrong signature");
@@ -116,12 +118,12 @@ Result<void> check_claims(const Claims& claims, const Expectations& expected, io
   if (!expected.issuers.empty() && std::ranges::find(expected.issuers, claims.issuer) == expected.issuers.end()) {
     return refusal("has another issuer");
   }
-  if (!expected.audiences.empty() &&
+  if (!expected.audiences.empty() && !mutant(Mutant::audience_unchecked) &&
       std::ranges::find_first_of(claims.audiences, expected.audiences) == claims.audiences.end()) {
     return refusal("is meant for another audience");
   }
   if (!claims.expires) return refusal("has no expiry");
-  if (now >= *claims.expires) return refusal("has expired");
+  if (now >= *claims.expires && !mutant(Mutant::expiry_unchecked)) return refusal("has expired");
   if (std::max(claims.not_before.value_or(now), claims.issued.value_or(now)) > now + max_clock_skew) {
     return refusal("is not valid yet; compare the clocks of this node and the issuer");
   }

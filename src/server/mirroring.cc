@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdlib>
 
 #include "http/curl/client.h"
+#include "server/system_ports.h"
 #include "upstream/remote/remote_client.h"
 
 namespace hansa::server {
@@ -15,11 +15,6 @@ io::Task<void> hand_over_upstreams(node::Node* node, mirror::Upstreams upstreams
   node->mirror()->set_upstreams(std::move(upstreams));
   if (any) node->start_periodic_sync();
   co_return;
-}
-
-std::string environment_variable(const std::string& name) {
-  const char* value = std::getenv(name.c_str());
-  return value == nullptr ? "" : value;
 }
 
 }  // namespace
@@ -71,12 +66,7 @@ Result<std::shared_ptr<const mirror::Upstream>> Mirroring::make_upstream(const c
     return upstreams_[static_cast<std::size_t>(previous - sync_.registries.begin())];
   }
   HANSA_TRY(const std::string name, upstream::remote::name_of(registry.connection.urls.front()));
-  const object_store::DriverPorts ports{.http = client_for(name),
-                                        .disk = ports_.disk,
-                                        .clock = ports_.clock,
-                                        .random = ports_.random,
-                                        .log = ports_.log,
-                                        .environment = environment_variable};
+  const auto ports = system_driver_ports(client_for(name), ports_.disk, ports_.clock, ports_.random, ports_.log);
   HANSA_TRY(auto client, upstream::remote::make_client(ports, registry.connection));
   HANSA_TRY(auto rules, mirror::ContentRules::compile(registry.behavior.content, registry.behavior.platforms));
   return std::make_shared<const mirror::Upstream>(

@@ -46,6 +46,7 @@ Result<std::shared_ptr<upstream::Client>> make_database_client(const object_stor
   return upstream::remote::make_client(ports, {.section = "extensions.search.cve.trivy",
                                                .urls = source.urls,
                                                .cert_dir = settings.cert_dir,
+                                               .allowed_hosts = settings.allowed_hosts,
                                                .credentials_file = settings.credentials_file,
                                                .sync_timeout = database_download_timeout});
 }

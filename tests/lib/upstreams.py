@@ -12,6 +12,7 @@ import tokens
 ZOT = pathlib.Path(os.environ.get('ZOT_BIN', ht.CLIENTS / 'zot'))
 USER, PASSWORD = 'mirror', 'a secret: with "quotes"'
 BASIC = base64.b64encode(f'{USER}:{PASSWORD}'.encode()).decode()
+TOKEN_SERVICES = []  # Of all upstreams that have been started, for allowedHosts.
 
 
 class DockerRegistry(ht.Server):
@@ -57,6 +58,7 @@ def start(stack, directory, kind):
         config = ({'http': {'auth': {'bearer': service.config()}}} if product == 'zot' else
                   {'auth': {'token': {'realm': service.realm, 'service': tokens.SERVICE, 'issuer': tokens.ISSUER,
                                       'rootcertbundle': str(service.certificate)}}})
+        TOKEN_SERVICES.append(f'localhost:{service.server_port}')
     if product == 'zot':
         return stack.enter_context(ht.Server(directory, program=ZOT, config=config | {'log': {'level': 'error'}}))
     return stack.enter_context(DockerRegistry(directory, config=config))

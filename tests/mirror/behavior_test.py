@@ -255,7 +255,7 @@ class BadInput:
         digest, blobs = self.origin.push_image(self.repository, 'v1')
         cdn, seen = self.new_proxy(), []
         credentials = upstreams.write_credentials(self.directory / 'credentials.json', mt.host_of(self.proxy.url))
-        self.mirror.configure(self.entry(), credentialsFile=credentials)
+        self.mirror.configure(self.entry(allowedHosts=[mt.host_of(cdn.url)]), credentialsFile=credentials)
 
         def registry(handler, request):
             if handler.headers['Authorization'] != f'Basic {upstreams.BASIC}':
@@ -280,6 +280,21 @@ class BadInput:
                 self.one.tag(self.repository, 'v2')
                 self.assertIsNone(try_to_get(self.one.url, self.blob_path(layer)))
         self.assertEqual(set(seen), {None})
+
+    def test_an_upstream_cannot_direct_requests_to_an_internal_server(self):
+        internal = self.new_proxy()
+        credentials = upstreams.write_credentials(self.directory / 'credentials.json', mt.host_of(self.proxy.url))
+        self.mirror.configure(self.entry(), credentialsFile=credentials)
+        port = mt.host_of(internal.url).partition(':')[2]
+        for number, host in enumerate(('127.0.0.1', 'localhost', '[::ffff:127.0.0.1]')):
+            target = f'http://{host}:{port}'
+            self.origin.push_image(self.repository, f'v{number}')
+            for fault in (mt.respond(307, Location=target + self.manifest_path(f'v{number}')),
+                          mt.respond(401, WWW_Authenticate=f'Bearer realm="{target}/token"')):
+                with self.proxy.failing(fault):
+                    self.assertGreaterEqual(self.one.request('GET', self.manifest_path(f'v{number}')).status, 400)
+        self.assertEqual(internal.requests, [])
+        self.assertRegex(''.join(file.read_text() for file in self.mirror.log_files), f'127.0.0.1:{port}.*allowedHosts')
 
     def test_two_registries_that_mirror_each_other_do_not_loop(self):
         other = self.server('other', config=mt.sync_config({'urls': [self.three.url], 'onDemand': True}))

@@ -77,6 +77,7 @@ class Clients:
         # containerd asks for the upstream's own names, and says in ?ns= which upstream it means.
         entries += [{'urls': [f'http://{one.host}'], 'onDemand': True, 'content': [{'prefix': '*/containerd'}],
                      'namespaces': [f'{one.kind}.example']} for one in cls.publishers]
+        entries = [entry | {'allowedHosts': upstreams.TOKEN_SERVICES} for entry in entries]
         secured = [one.host for one in cls.publishers if one.kind.endswith('-login')]
         credentials = upstreams.write_credentials(cls.directory / 'credentials.json', *secured)
         cls.mirror = mt.Deployment(stack, cls.directory / 'mirror', cls.kind, mt.sync_config(*entries, credentialsFile=credentials))

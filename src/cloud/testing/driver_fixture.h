@@ -52,6 +52,7 @@ class DriverFixture final : public TestPorts, private io::HttpClient {
       request.headers.emplace_back("Original-Url", request.url.substr(0, request.url.find('?')));
       const std::size_t path = request.url.find('/', request.url.find("://") + 3);
       request.url = "http://127.0.0.1:" + std::to_string(server_.port()) + request.url.substr(path);
+      request.deepest_address = io::AddressClass::local;  // The loopback server stands for a public one.
     }
     return net.client().send(std::move(request));
   }

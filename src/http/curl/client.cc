@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "http/curl/addresses.h"
 #include "http/curl/message_rules.h"
 #include "http/curl/multi.h"
 #include "http/curl/tls_material.h"
@@ -75,6 +76,14 @@ class CurlClient final : public io::HttpClient {
     HANSA_CO_TRY(route.origin, parse_origin(request.url));
     HANSA_CO_TRY(std::vector<std::string> lines, header_lines(request));
     if (request.use_proxy) route.proxy = proxy_for(proxies_, route.origin);
+    if (!route.proxy.empty() && request.deepest_address != io::AddressClass::local) {
+      auto resolve = [&route] { return resolve_class(route.origin.host); };
+      const io::AddressClass found = co_await io::blocking(io::Pool::names, std::move(resolve));
+      if (found > request.deepest_address) {
+        co_return make_error(ErrorCode::precondition,
+                             "request to " + to_string(route.origin) + ": " + forbidden_address_text(found));
+      }
+    }
     if (route.origin.tls) {
       HANSA_CO_TRY(route.tls, co_await tls_.get(request.tls));
     }

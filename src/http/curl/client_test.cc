@@ -142,6 +142,17 @@ TEST_F(CurlClientTest, RefusesUnusableRequestsWithoutConnecting) {
   EXPECT_EQ(server.connections(), 0);
 }
 
+TEST_F(CurlClientTest, SendsNothingToAForbiddenAddressAlsoOverAnOpenConnection) {
+  const RawServer server(reflect);
+  auto forbidden = request_for(server.url());
+  forbidden.deepest_address = io::AddressClass::private_network;
+  EXPECT_THAT(fetch(forbidden), testing::AllOf(StartsWith("precondition"), HasSubstr("loopback")));
+  EXPECT_EQ(server.connections(), 0);
+  EXPECT_EQ(net.run(net.client().send(request_for(server.url()))).value().server_address, io::AddressClass::local);
+  EXPECT_THAT(fetch(request_for(server.url())), StartsWith("200"));
+  EXPECT_THAT(fetch(forbidden), StartsWith("precondition"));
+}
+
 TEST_F(CurlClientTest, ReturnsTheFinalResponseUnchanged) {
   const RawServer server(
       respond_with("HTTP/1.1 103 Early Hints\r\nLink: a\r\n\r\nHTTP/1.1 307 Moved\r\nLocation: /b\r\n"

@@ -9,6 +9,9 @@
 #include <chrono>
 #include <utility>
 
+#include "base/mutant.h"
+#include "http/curl/addresses.h"
+
 namespace hansa::http::curl {
 namespace {
 
@@ -34,11 +37,6 @@ long whole_milliseconds(io::Duration duration) {
   return std::max<long>(1, std::chrono::ceil<std::chrono::milliseconds>(duration).count());
 }
 
-// libcurl's own sockets would be inherited by child processes.
-curl_socket_t open_socket(void*, curlsocktype, curl_sockaddr* address) {
-  return ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-}
-
 CURLcode install_trust(CURL*, void* context, void* store) {
   const long installed = SSL_CTX_set1_verify_cert_store(static_cast<SSL_CTX*>(context), store);
   return installed == 1 ? CURLE_OK : CURLE_OUT_OF_MEMORY;
@@ -50,7 +48,6 @@ void set_connection_options(Options& options, const io::HttpExchange& request, c
   options.set(CURLOPT_NOSIGNAL, 1L);
   // Without this, removing a handle waits for its resolver thread, which would block the loop.
   options.set(CURLOPT_QUICK_EXIT, 1L);
-  options.set(CURLOPT_OPENSOCKETFUNCTION, &open_socket);
   options.set(CURLOPT_CONNECTTIMEOUT_MS, whole_milliseconds(request.connect_timeout));
   options.set(CURLOPT_MAXAGE_CONN, max_connection_idle_seconds);
   options.set(CURLOPT_TCP_KEEPALIVE, 1L);
@@ -125,11 +122,13 @@ Result<void> Transfer::configure(const std::vector<std::string>& header_lines) {
   set_request_options(options, request_);
   options.set(CURLOPT_HTTPHEADER, header_list_.get());
   options.set(CURLOPT_ERRORBUFFER, detail_.data());
+  options.set(CURLOPT_OPENSOCKETFUNCTION, &Transfer::on_open_socket);
   options.set(CURLOPT_PREREQFUNCTION, &Transfer::on_connected);
   options.set(CURLOPT_READFUNCTION, &Transfer::on_upload);
   options.set(CURLOPT_HEADERFUNCTION, &Transfer::on_header);
   options.set(CURLOPT_WRITEFUNCTION, &Transfer::on_download);
-  for (const CURLoption data : {CURLOPT_PREREQDATA, CURLOPT_READDATA, CURLOPT_HEADERDATA, CURLOPT_WRITEDATA}) {
+  for (const CURLoption data :
+       {CURLOPT_OPENSOCKETDATA, CURLOPT_PREREQDATA, CURLOPT_READDATA, CURLOPT_HEADERDATA, CURLOPT_WRITEDATA}) {
     options.set(data, this);
   }
   if (options.result != CURLE_OK) return failure(ErrorCode::invalid, curl_easy_strerror(options.result));
@@ -153,7 +152,8 @@ io::Task<Result<io::HttpAnswer>> Transfer::send(std::vector<std::string> header_
   request_.body.reset();
   const bool answered = rejected() || (head_.complete && (uploaded() || !error_));
   if (error_ && (!answered || error_->code == ErrorCode::cancelled)) co_return *error_;
-  co_return io::HttpAnswer{.status = head_.status, .headers = std::move(head_.headers), .body = nullptr};
+  co_return io::HttpAnswer{
+      .status = head_.status, .headers = std::move(head_.headers), .body = nullptr, .server_address = server_address_};
 }
 
 io::Task<void> Transfer::refill_upload() {
@@ -223,8 +223,25 @@ io::Task<void> Transfer::await_progress() {
                                         std::to_string(whole_milliseconds(request_.idle_timeout)) + " ms"));
 }
 
-int Transfer::on_connected(void* self, char*, char*, int, int) {
+// Behind a proxy the address is that of the proxy, which the operator has chosen.
+bool Transfer::admits_address(io::AddressClass found) {
+  if (!route_.proxy.empty()) return true;
+  server_address_ = found;
+  if (found <= request_.deepest_address || mutant(Mutant::address_unchecked)) return true;
+  forbidden_address_ = found;
+  return false;
+}
+
+// libcurl's own sockets would be inherited by child processes.
+curl_socket_t Transfer::on_open_socket(void* self, curlsocktype, curl_sockaddr* address) {
+  if (!static_cast<Transfer*>(self)->admits_address(class_of(address->addr))) return CURL_SOCKET_BAD;
+  return ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+}
+
+int Transfer::on_connected(void* self, char* server_address, char*, int, int) {
   Transfer& transfer = *static_cast<Transfer*>(self);
+  // A request with a laxer rule may have opened the connection.
+  if (!transfer.admits_address(class_of(std::string(server_address)))) return CURL_PREREQFUNC_ABORT;
   // If a reused connection ends without a response, libcurl connects again to repeat the request. The server may have
   // acted on the first one, so only the caller can decide that.
   if (std::exchange(transfer.sent_, true)) return CURL_PREREQFUNC_ABORT;
@@ -273,6 +290,8 @@ void Transfer::ended(std::optional<CURLcode> result) {
   easy_.reset();
   if (!result) {
     error_ = failure(ErrorCode::cancelled, "the HTTP client was shut down");
+  } else if (!error_ && !sent_ && forbidden_address_) {
+    error_ = failure(ErrorCode::precondition, forbidden_address_text(*forbidden_address_));
   } else if (!error_ && (*result != CURLE_OK || !head_.complete)) {
     std::string_view detail = detail_.front() != '\0' ? detail_.data() : curl_easy_strerror(*result);
     // The last two are the results of a refused attempt to repeat the request.

@@ -53,7 +53,9 @@ class Transfer final : private Multi::Observer {
   enum class Wake : std::uint8_t { progress, tick, cancelled };
 
   Result<void> configure(const std::vector<std::string>& header_lines);
-  static int on_connected(void* self, char*, char*, int, int);
+  bool admits_address(io::AddressClass found);
+  static curl_socket_t on_open_socket(void* self, curlsocktype, curl_sockaddr* address);
+  static int on_connected(void* self, char* server_address, char*, int, int);
   static std::size_t on_upload(char* data, std::size_t, std::size_t size, void* self);
   static std::size_t on_header(char* data, std::size_t, std::size_t size, void* self);
   static std::size_t on_download(char* data, std::size_t, std::size_t size, void* self);
@@ -79,6 +81,8 @@ class Transfer final : private Multi::Observer {
   curl_socket_t socket_ = CURL_SOCKET_BAD;
   bool sent_ = false;  // True once the server may have received a part of the request.
   bool paused_ = false;
+  io::AddressClass server_address_ = io::AddressClass::public_network;
+  std::optional<io::AddressClass> forbidden_address_;  // Of the last address that was not tried.
   std::optional<Error> error_;
   std::atomic<bool> ended_ = false;
 

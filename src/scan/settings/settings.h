@@ -50,7 +50,8 @@ struct Settings {
   DatabaseSource java_database;
   std::string credentials_file;  // These two are for the registries of the databases, as in upstream::Settings.
   std::string cert_dir;
-  std::size_t concurrency = 1;  // Scans that one node runs at a time.
+  std::vector<std::string> allowed_hosts;  // See cloud::OutgoingPolicy.
+  std::size_t concurrency = 1;             // Scans that one node runs at a time.
   std::uint32_t max_attempts = 4;
   TrivySettings trivy;
   bool operator==(const Settings&) const = default;

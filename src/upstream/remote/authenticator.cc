@@ -99,9 +99,15 @@ void Authenticator::remember(const Audience& audience, const Challenge& challeng
 Result<Authenticator::Grant> Authenticator::find_token(const Audience& audience, Grant grant,
                                                        credentials::Login login) {
   auto realm = cloud::resolve_url(audience.url, grant.challenge->realm);
+  Result<void> usable;
   if (!realm) {
+    usable = realm.error();
+  } else if (realm->origin != audience.url.origin) {  // A server that is its own token service learns nothing new.
+    usable = cloud::check_credentials_endpoint(*realm, transport_.policy());
+  }
+  if (!usable) {
     forget(audience, nullptr, true);
-    return make_error(ErrorCode::unavailable, "the token service is unusable: " + realm.error().message);
+    return make_error(ErrorCode::unavailable, "the token service is unusable: " + usable.error().message);
   }
   const MutexLock lock(mutex_);
   Entry& entry = entries_[audience_key(audience)];

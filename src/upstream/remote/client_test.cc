@@ -363,6 +363,7 @@ class UpstreamDistribution : public UpstreamTest {
       ASSERT_TRUE(run(io::sleep_for(50ms)));
     }
     settings.urls = {url_};
+    settings.allowed_hosts = {"auth.example:443"};
     driver.respond_with([this](const SeenRequest& request) {
       return page(R"({"token":")" + token_for(request.parameter("scope")) + "\"}");
     });

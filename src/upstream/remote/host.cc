@@ -79,13 +79,13 @@ struct Host::Exchange {
   }
 };
 
-Host::Host(const object_store::DriverPorts& ports, const Settings& settings, const Transport& transport,
+Host::Host(const object_store::DriverPorts& ports, const Settings& settings, const io::HttpTls& tls,
            credentials::Provider& provider, Address address, std::size_t index)
     : ports_(ports),
-      transport_(transport),
+      transport_(ports.http, tls, settings, address),
       address_(std::move(address)),
       index_(index),
-      authenticator_(ports, transport, provider, address_.configured),
+      authenticator_(ports, transport_, provider, address_.configured),
       throttle_(ports.clock, settings) {}
 
 io::Task<Attempt> Host::attempt(const Request& request, bool is_retry) {

@@ -26,7 +26,7 @@ struct Attempt {
 class Host {
  public:
   // The references must outlive this object. `index` is the position among the configured URLs.
-  Host(const object_store::DriverPorts& ports, const Settings& settings, const Transport& transport,
+  Host(const object_store::DriverPorts& ports, const Settings& settings, const io::HttpTls& tls,
        credentials::Provider& provider, Address address, std::size_t index);
 
   io::Task<Attempt> attempt(const Request& request, bool is_retry);
@@ -42,7 +42,7 @@ class Host {
   void record(const Result<Reply>& reply, const Exchange& exchange, bool is_retry);
 
   const object_store::DriverPorts& ports_;
-  const Transport& transport_;
+  const Transport transport_;
   const Address address_;
   const std::size_t index_;
   Authenticator authenticator_;

@@ -60,8 +60,7 @@ class RemoteClient final : public Client {
         name_(addresses.front().name),
         identity_(identity_of(settings_, addresses, tls)),
         provider_(std::move(provider)),
-        transport_(ports_.http, tls, settings_.response_header_timeout),
-        failover_(ports_.clock, settings_, make_hosts(addresses)),
+        failover_(ports_.clock, settings_, make_hosts(addresses, tls)),
         operations_(failover_, ports_.clock) {}
 
   const std::string& name() const override { return name_; }
@@ -94,10 +93,10 @@ class RemoteClient final : public Client {
   }
 
  private:
-  std::vector<std::unique_ptr<Host>> make_hosts(const std::vector<Address>& addresses) {
+  std::vector<std::unique_ptr<Host>> make_hosts(const std::vector<Address>& addresses, const io::HttpTls& tls) {
     std::vector<std::unique_ptr<Host>> hosts;
     for (const Address& address : addresses) {
-      hosts.push_back(std::make_unique<Host>(ports_, settings_, transport_, *provider_, address, hosts.size()));
+      hosts.push_back(std::make_unique<Host>(ports_, settings_, tls, *provider_, address, hosts.size()));
     }
     return hosts;
   }
@@ -121,7 +120,6 @@ class RemoteClient final : public Client {
   const std::string name_;
   const std::string identity_;
   const std::unique_ptr<credentials::Provider> provider_;
-  const Transport transport_;
   Failover failover_;
   Operations operations_;
 };

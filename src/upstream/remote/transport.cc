@@ -44,8 +44,13 @@ Result<io::HttpTls> load_tls(const object_store::DriverPorts& ports, const Setti
   return tls;
 }
 
-Transport::Transport(io::HttpClient& http, io::HttpTls tls, io::Duration header_timeout)
-    : http_(http), tls_(std::move(tls)), header_timeout_(header_timeout) {}
+Transport::Transport(io::HttpClient& http, io::HttpTls tls, const Settings& settings, const Address& address)
+    : http_(http, {.origins = {address.root.origin},
+                   .verifies_tls = tls.verify,
+                   .allowed_hosts = settings.allowed_hosts,
+                   .key = settings.section + ".allowedHosts"}),
+      tls_(std::move(tls)),
+      header_timeout_(settings.response_header_timeout) {}
 
 io::HttpExchange Transport::make_exchange(const Message& message) const {
   io::HttpExchange exchange;

@@ -1,4 +1,4 @@
-// Transport sends single requests with the TLS settings and the timeouts of one upstream.
+// Transport sends single requests with the TLS settings, timeouts and outgoing policy of one URL of an upstream.
 //
 // Thread safety: may be used from any executor. Await each task before its reference parameters end.
 #pragma once
@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/result.h"
+#include "cloud/guarded_client.h"
 #include "io/http_client.h"
 #include "object_store/driver_ports.h"
 #include "upstream/remote/url.h"
@@ -31,9 +32,11 @@ struct Message {
 
 class Transport {
  public:
-  Transport(io::HttpClient& http, io::HttpTls tls, io::Duration header_timeout);
+  Transport(io::HttpClient& http, io::HttpTls tls, const Settings& settings, const Address& address);
 
-  // Follows no redirect. Fails with ErrorCode::unavailable, timeout, disconnected or cancelled.
+  const cloud::OutgoingPolicy& policy() const { return http_.policy(); }
+  // Follows no redirect. Fails with ErrorCode::unavailable, timeout, disconnected or cancelled. The first of these also
+  // covers an address that the policy forbids.
   io::Task<Result<io::HttpAnswer>> send(const Message& message) const;
   // Reads a body to its end. Fails with ErrorCode::too_large, timeout, disconnected or cancelled.
   io::Task<Result<std::string>> read(io::HttpAnswer& answer, std::size_t limit) const;
@@ -43,7 +46,7 @@ class Transport {
  private:
   io::HttpExchange make_exchange(const Message& message) const;
 
-  io::HttpClient& http_;
+  mutable cloud::GuardedClient http_;
   const io::HttpTls tls_;
   const io::Duration header_timeout_;
 };
