@@ -88,6 +88,26 @@ class Fetcher {
     co_return co_await call_sts("AssumeRoleWithWebIdentity", identity.role, std::move(form), std::nullopt);
   }
 
+  // The format is that of "Source credentials with an external process" in the AWS SDKs and Tools Reference Guide.
+  io::Task<Fetched> fetch(CredentialProcess process) {
+    if (!ports_.shell) co_return make_error(ErrorCode::unauthenticated, process.origin + " cannot be run here");
+    auto ended = co_await ports_.shell(process.command_line);
+    if (!ended) co_return std::move(ended).error().with_context(process.origin);
+    if (!ended->succeeded()) {
+      co_return make_error(ErrorCode::unauthenticated,
+                           process.origin + " failed: " + cloud::quote_provider(ended->diagnostics));
+    }
+    const auto document = nlohmann::json::parse(ended->output, nullptr, false);
+    if (!document.is_object() || document.value("Version", nlohmann::json()) != 1) {
+      co_return make_error(ErrorCode::unauthenticated, process.origin + R"( must print JSON with "Version": 1)");
+    }
+    co_return checked_credentials({.access_key = json_text(document, "AccessKeyId"),
+                                   .secret_key = json_text(document, "SecretAccessKey"),
+                                   .session_token = json_text(document, "SessionToken"),
+                                   .origin = std::move(process.origin)},
+                                  json_text(document, "Expiration"));
+  }
+
   io::Task<Fetched> fetch(ContainerEndpoint container) {
     if (!container.token_file.empty()) {
       HANSA_CO_TRY(container.token, co_await read_token(container.token_file));

@@ -107,10 +107,11 @@ OptionalSource named_source(const Environment& environment, const std::string& c
 }
 
 Result<void> check_supported(const Profile& profile, const std::string& name) {
-  for (const char* key : {"sso_session", "sso_start_url", "login_session", "credential_process", "mfa_serial"}) {
+  for (const char* key : {"sso_session", "sso_start_url", "login_session", "mfa_serial"}) {
     if (value_of(profile, key).empty()) continue;
-    return unusable(profile_text(name) + " uses " + key +
-                    ", which Hansa does not support; use access keys, role_arn, or the role of the machine");
+    return unusable(
+        profile_text(name) + " uses " + key +
+        ", which Hansa does not support; use access keys, credential_process, role_arn, or the role of the machine");
   }
   return {};
 }
@@ -131,6 +132,9 @@ OptionalSource profile_source(const Environment& environment, const std::string&
   HANSA_TRY(auto keys, profile_keys(profile, name));
   if (keys && (role.arn.empty() || !roles.empty())) return keys;
   HANSA_CHECK(check_supported(profile, name));
+  if (auto command = value_of(profile, "credential_process"); !command.empty() && role.arn.empty()) {
+    return CredentialSource(CredentialProcess{std::move(command), "the credential_process of " + profile_text(name)});
+  }
   if (role.arn.empty()) {
     if (roles.empty()) return std::nullopt;
     return unusable(profile_text(name) + " is a source_profile but has no credentials");

@@ -3,7 +3,7 @@
 //
 // 1. keys in the environment,
 // 2. a web identity token in the environment (IAM roles for service accounts),
-// 3. the selected profile, which may assume roles,
+// 3. the selected profile, which may run a program and assume roles,
 // 4. the container's credential endpoint (ECS, EKS Pod Identity),
 // 5. the EC2 instance metadata service.
 //
@@ -43,7 +43,13 @@ struct InstanceMetadata {
   bool require_token = false;  // Forbids version 1 of the protocol.
 };
 
-using CredentialSource = std::variant<Credentials, WebIdentity, ContainerEndpoint, InstanceMetadata>;
+// The setting credential_process of a profile.
+struct CredentialProcess {
+  std::string command_line;
+  std::string origin;  // Names the profile in messages.
+};
+
+using CredentialSource = std::variant<Credentials, WebIdentity, CredentialProcess, ContainerEndpoint, InstanceMetadata>;
 
 struct CredentialPlan {
   CredentialSource source;

@@ -80,7 +80,7 @@ TEST_F(CredentialChain, UnusableProfileIsAnErrorInsteadOfAnotherIdentity) {
   configure("[default]\nsso_session = work\n");
   EXPECT_THAT(fetch(), HasSubstr("uses sso_session"));
   configure("[default]\ncredential_process = /bin/true\n");
-  EXPECT_THAT(fetch(), HasSubstr("uses credential_process"));
+  EXPECT_THAT(fetch(), HasSubstr("credential_process of the AWS profile"));
   configure("[default]\nrole_arn = a\nsource_profile = default\n");
   EXPECT_THAT(fetch(), HasSubstr("cycle"));
   configure("[default]\nrole_arn = a\n");
