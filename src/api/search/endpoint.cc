@@ -96,6 +96,14 @@ Endpoint::Endpoint(hansa::search::Search& search, trust::Verifier* verifier) : s
   schema_ = *std::move(schema);
 }
 
+io::Task<Result<Endpoint::Turn>> Endpoint::take_turn(const Call& call) {
+  const std::string& user = call.access.identity().user;
+  std::string caller = user.empty() ? "address " + call.credentials.client : "user " + user;
+  HANSA_CO_TRY(auto place, co_await places_.take(std::move(caller), max_wait_for_own_turns));
+  HANSA_CO_TRY(auto shared, co_await search_.take_turn());
+  co_return Turn{std::move(place), std::move(shared)};
+}
+
 io::Task<Result<http::Response>> Endpoint::handle(Call& call) {
   BodyMemory::Reservation memory(requests_, http::client_network(call.request.connection.client));
   const Result<graphql::Request> request = co_await read_request(call.request, memory);
@@ -108,7 +116,7 @@ io::Task<Result<http::Response>> Endpoint::handle(Call& call) {
   HANSA_CO_CHECK(memory.grow_to(request_bytes));
   std::expected<std::vector<graphql::Field>, std::vector<graphql::QueryError>> fields;
   {
-    HANSA_CO_TRY(const auto turn, co_await search_.take_turn());
+    HANSA_CO_TRY(const auto turn, co_await take_turn(call));
     std::function<void()> prepare = [&] { fields = graphql::prepare(*schema_, *request); };
     HANSA_CO_CHECK(co_await search_.compute(std::move(prepare)));
   }
@@ -132,7 +140,7 @@ io::Task<Result<http::Response>> Endpoint::execute(Call& call, const graphql::Re
     return granted.has_value();
   });
   for (const graphql::Field& field : fields) {
-    HANSA_CO_TRY(const auto turn, co_await search_.take_turn());
+    HANSA_CO_TRY(const auto turn, co_await take_turn(call));
     Result<graphql::Output> output = graphql::Output();
     if (graphql::is_introspection(field)) {
       output = graphql::introspect(*schema_, field);

@@ -15,6 +15,7 @@
 #include "api/route.h"
 #include "graphql/operation.h"
 #include "graphql/schema.h"
+#include "io/per_client_semaphore.h"
 #include "search/search.h"
 #include "trust/verifier.h"
 
@@ -22,6 +23,9 @@ namespace hansa::api::search {
 
 inline constexpr std::size_t request_memory = 32 * MiB;    // For all requests that are arriving, waiting or running.
 inline constexpr std::size_t response_memory = 128 * MiB;  // For all large responses that have not been sent.
+// The places of one user, or of one anonymous address, in the queue of turns, and how long a request waits for one.
+inline constexpr std::size_t max_turns_per_caller = 2;
+inline constexpr io::Duration max_wait_for_own_turns = std::chrono::seconds(10);
 
 // Thread safety: thread-safe. Its arguments must outlive it, and it must outlive its responses.
 class Endpoint {
@@ -30,12 +34,18 @@ class Endpoint {
   io::Task<Result<http::Response>> handle(Call& call);
 
  private:
+  struct Turn {
+    io::PerClientSemaphore::Permit place;
+    io::Semaphore::Permit shared;
+  };
+  io::Task<Result<Turn>> take_turn(const Call& call);
   io::Task<Result<http::Response>> execute(Call& call, const graphql::Request& request,
                                            const std::vector<graphql::Field>& fields);
 
   hansa::search::Search& search_;
   trust::Verifier* const verifier_;
   std::unique_ptr<const graphql::Schema> schema_;
+  io::PerClientSemaphore places_{"search requests of this caller", max_turns_per_caller};
   BodyMemory requests_{request_memory};
   BodyMemory responses_{response_memory};
 };
