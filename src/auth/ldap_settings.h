@@ -19,8 +19,10 @@ struct LdapSettings {
   std::string base_dn;
   bool subtree = false;  // Otherwise only the direct children of base_dn are searched.
   std::string user_attribute;
-  std::string user_filter;      // May be empty. The outer parentheses are optional.
-  std::string group_attribute;  // May be empty.
+  std::string user_filter;         // May be empty. The outer parentheses are optional.
+  std::string group_attribute;     // May be empty.
+  std::string group_base_dn = {};  // If set, groups are also searched below it by their members.
+  bool nested_groups = false;      // Requires group_base_dn.
 
   bool operator==(const LdapSettings&) const = default;
 };

@@ -57,7 +57,12 @@ std::optional<auth::LdapSettings> read_ldap(const Reader& in, Problems& problems
                          .subtree = in.flag("http.auth.ldap.subtreeSearch"),
                          .user_attribute = read_ldap_attribute(in, "http.auth.ldap.userAttribute", problems),
                          .user_filter = in.text("http.auth.ldap.userFilter"),
-                         .group_attribute = read_ldap_attribute(in, "http.auth.ldap.userGroupAttribute", problems)};
+                         .group_attribute = read_ldap_attribute(in, "http.auth.ldap.userGroupAttribute", problems),
+                         .group_base_dn = in.text("http.auth.ldap.groupBaseDN"),
+                         .nested_groups = in.flag("http.auth.ldap.nestedGroups")};
+  if (out.nested_groups && out.group_base_dn.empty()) {
+    problems.error("http.auth.ldap.nestedGroups", "needs groupBaseDN, the entry above the groups");
+  }
   const std::int64_t port = in.integer("http.auth.ldap.port");
   if (port < 0 || port > 65535) problems.error("http.auth.ldap.port", "must be from 0 to 65535");
   out.port = static_cast<std::uint16_t>(port != 0 ? port : out.transport == Transport::ldaps ? 636 : 389);

@@ -36,7 +36,7 @@ rootpw {root_password}
 directory {data}
 dbnosync
 overlay memberof
-access to attrs=userPassword by anonymous auth
+access to attrs=userPassword by dn.exact="{searcher_dn}" search by anonymous auth
 access to * by dn.exact="{searcher_dn}" read by anonymous {anonymous}
 '''
 

@@ -19,6 +19,9 @@ using Transport = LdapSettings::Transport;
 
 constexpr ber_len_t max_message_size = 1 * MiB;
 constexpr int max_entries = 2;
+// RFC 4530, Active Directory and 389 Directory Server.
+constexpr std::array id_attributes = {"entryUUID", "objectGUID", "nsUniqueId"};
+constexpr std::array lock_attributes = {"pwdAccountLockedTime", "nsAccountLock", "userAccountControl"};
 
 Error protocol_error(LDAP* handle, std::string_view step, int code) {
   std::string message = std::string(step) + ": " + ldap_err2string(code);
@@ -101,18 +104,45 @@ std::vector<std::string> values_of(LDAP* handle, LDAPMessage* entry, const std::
   std::vector<std::string> texts;
   berval** values = attribute.empty() ? nullptr : ldap_get_values_len(handle, entry, attribute.c_str());
   for (berval** value = values; value != nullptr && *value != nullptr; ++value) {
-    const std::string_view text((*value)->bv_val, (*value)->bv_len);
-    if (is_utf8(text)) texts.emplace_back(text);  // Names and groups are later written as JSON.
+    texts.emplace_back((*value)->bv_val, (*value)->bv_len);
   }
   ldap_value_free_len(values);
   return texts;
 }
 
-Entry entry_of(LDAP* handle, LDAPMessage* message, const LdapSettings& settings) {
+// Names and groups are later written as JSON.
+std::vector<std::string> only_utf8(std::vector<std::string> texts) {
+  std::erase_if(texts, [](const std::string& text) { return !is_utf8(text); });
+  return texts;
+}
+
+std::string dn_of(LDAP* handle, LDAPMessage* message) {
   const std::unique_ptr<char, decltype(&ldap_memfree)> dn(ldap_get_dn(handle, message), ldap_memfree);
-  return {.dn = dn ? dn.get() : "",
-          .names = values_of(handle, message, settings.user_attribute),
-          .groups = values_of(handle, message, settings.group_attribute)};
+  return dn ? dn.get() : "";
+}
+
+std::string id_of(LDAP* handle, LDAPMessage* message) {
+  for (const std::string attribute : id_attributes) {
+    const auto values = values_of(handle, message, attribute);
+    if (values.empty()) continue;
+    const bool is_binary = attribute == "objectGUID" || !is_utf8(values.front());
+    return is_binary ? hex_encode(as_bytes(values.front())) : values.front();
+  }
+  const std::string dn = dn_of(handle, message);
+  return is_utf8(dn) ? dn : hex_encode(as_bytes(dn));
+}
+
+Entry entry_of(LDAP* handle, LDAPMessage* message, const LdapSettings& settings) {
+  Entry entry{.dn = dn_of(handle, message),
+              .names = only_utf8(values_of(handle, message, settings.user_attribute)),
+              .groups = only_utf8(values_of(handle, message, settings.group_attribute)),
+              .id = id_of(handle, message)};
+  for (const char* attribute : lock_attributes) {
+    for (const std::string& value : values_of(handle, message, attribute)) {
+      entry.disabled = entry.disabled || means_disabled(attribute, value);
+    }
+  }
+  return entry;
 }
 
 }  // namespace
@@ -181,7 +211,12 @@ Result<std::vector<Entry>> Connection::find_user(const LdapSettings& settings, s
   LDAP* const handle = handle_.get();
   std::string name = settings.user_attribute;
   std::string group = settings.group_attribute;
-  std::array<char*, 3> attributes{name.data(), group.empty() ? nullptr : group.data(), nullptr};
+  std::vector<char*> attributes = {name.data()};
+  for (const auto& known : {id_attributes, lock_attributes}) {
+    for (const char* attribute : known) attributes.push_back(const_cast<char*>(attribute));
+  }
+  if (!group.empty()) attributes.push_back(group.data());
+  attributes.push_back(nullptr);
   LDAPMessage* raw = nullptr;
   const int code = ldap_search_ext_s(
       handle, settings.base_dn.c_str(), settings.subtree ? LDAP_SCOPE_SUBTREE : LDAP_SCOPE_ONELEVEL,
@@ -195,6 +230,24 @@ Result<std::vector<Entry>> Connection::find_user(const LdapSettings& settings, s
   // If the server's own limit cut the list to one entry, that entry is not known to be the only one.
   if (code == LDAP_SUCCESS || (code == LDAP_SIZELIMIT_EXCEEDED && entries.size() == max_entries)) return entries;
   return protocol_error(handle, "cannot search; check baseDN and the rights of bindDN", code);
+}
+
+Result<std::vector<std::string>> Connection::find_groups(const std::string& base, const std::string& filter) {
+  LDAP* const handle = handle_.get();
+  std::array<char*, 2> attributes{const_cast<char*>(LDAP_NO_ATTRS), nullptr};
+  LDAPMessage* raw = nullptr;
+  const int code = ldap_search_ext_s(handle, base.c_str(), LDAP_SCOPE_SUBTREE, filter.c_str(), attributes.data(), 0,
+                                     nullptr, nullptr, nullptr, max_groups, &raw);
+  const std::unique_ptr<LDAPMessage, decltype(&ldap_msgfree)> messages(raw, ldap_msgfree);
+  if (code != LDAP_SUCCESS) {
+    return protocol_error(handle, "cannot search for groups; check groupBaseDN and the rights of bindDN", code);
+  }
+  std::vector<std::string> names;
+  for (LDAPMessage* message = ldap_first_entry(handle, raw); message != nullptr;
+       message = ldap_next_entry(handle, message)) {
+    names.push_back(dn_of(handle, message));
+  }
+  return only_utf8(std::move(names));
 }
 
 }  // namespace hansa::auth::ldap

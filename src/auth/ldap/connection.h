@@ -14,10 +14,14 @@ struct ldap;
 
 namespace hansa::auth::ldap {
 
+inline constexpr int max_groups = 1000;  // Of one user.
+
 struct Entry {
   std::string dn;
   std::vector<std::string> names;   // The values of the user attribute.
   std::vector<std::string> groups;  // The values of the group attribute.
+  std::string id;                   // Its unique id, or its distinguished name if the server shows none.
+  bool disabled = false;            // See means_disabled().
 };
 
 struct HandleCloser {
@@ -43,6 +47,8 @@ class Connection {
   Result<bool> bind(const std::string& dn, std::string_view password);
   // Returns at most two entries, which is enough to detect an ambiguous name.
   Result<std::vector<Entry>> find_user(const LdapSettings& settings, std::string_view user);
+  // Returns the distinguished names of the entries below `base` that match. Fails beyond max_groups.
+  Result<std::vector<std::string>> find_groups(const std::string& base, const std::string& filter);
 
  private:
   io::asio::Descriptor socket_;  // libldap has a duplicate, which it may close at any time.

@@ -15,33 +15,44 @@ Result<std::shared_ptr<Directory>> Directory::open(LdapSettings settings, LdapAc
 
 io::Task<Verdict> Directory::verify(const UserPassword& sent) {
   // A bind without a password is anonymous and succeeds (RFC 4513, section 5.1.2). Some servers stop reading at a NUL.
-  if (sent.user.empty() || sent.password.empty() || sent.password.contains('\0')) co_return std::nullopt;
+  if (sent.user.empty() || sent.password.empty() || sent.password.contains('\0')) {
+    co_return unauthenticated_error("the name or the password is empty, or the password has a zero byte");
+  }
   Query query{.user = sent.user, .password = sent.password};
-  HANSA_CO_TRY(auto user, co_await ask(std::move(query)));
-  if (!user) co_return std::nullopt;
-  co_return Login{
-      .identity = {.user = std::move(user->name), .groups = std::move(user->groups), .method = Method::ldap}};
+  HANSA_CO_TRY(Answer answer, co_await ask(std::move(query)));
+  if (!answer.user) co_return unauthenticated_error(answer.refusal);
+  User& user = *answer.user;
+  co_return Login{.identity = {.user = std::move(user.name), .groups = std::move(user.groups), .method = Method::ldap},
+                  .subject = std::move(user.id)};
 }
 
-io::Task<Result<std::optional<std::vector<std::string>>>> Directory::groups_of(std::string user) {
+io::Task<Result<std::optional<DirectoryEntry>>> Directory::find(std::string user) {
   Query query{.user = std::move(user), .password = std::nullopt};
-  HANSA_CO_TRY(auto found, co_await ask(std::move(query)));
-  if (!found) co_return std::nullopt;
-  co_return std::move(found->groups);
+  HANSA_CO_TRY(Answer answer, co_await ask(std::move(query)));
+  // A second entry of the same name does not show that the first one is gone.
+  if (answer.entries > 1) co_return make_error(ErrorCode::unavailable, "the credentials cannot be checked now");
+  if (!answer.user) co_return std::nullopt;
+  co_return DirectoryEntry{.subject = std::move(answer.user->id), .groups = std::move(answer.user->groups)};
 }
 
-io::Task<Directory::Answer> Directory::ask(Query query) {
-  Answer answer = co_await io::with_deadline(time_limit, run_on_worker(std::move(query)));
+io::Task<Result<bool>> Directory::has_entry(std::string user) {
+  Query query{.user = std::move(user), .password = std::nullopt, .any_entry = true};
+  HANSA_CO_TRY(const Answer answer, co_await ask(std::move(query)));
+  co_return answer.entries > 0;
+}
+
+io::Task<Result<Answer>> Directory::ask(Query query) {
+  Result<Answer> answer = co_await io::with_deadline(time_limit, run_on_worker(std::move(query)));
   if (answer || answer.error().code == ErrorCode::cancelled) co_return answer;
   const bool late = answer.error().code == ErrorCode::timeout;
   log_.warn("failed to query the LDAP server", {{"error", late ? "no answer in time" : answer.error().message}});
   co_return make_error(ErrorCode::unavailable, "the credentials cannot be checked now; try again later");
 }
 
-io::Task<Directory::Answer> Directory::run_on_worker(Query query) {
+io::Task<Result<Answer>> Directory::run_on_worker(Query query) {
   if (workers_.queries >= max_queries) co_return make_error(ErrorCode::too_many, "too many queries are waiting");
   ++workers_.queries;
-  auto wait = io::wait_for<Answer>([&](io::Completion<Answer> completion) -> io::Work {
+  auto wait = io::wait_for<Result<Answer>>([&](io::Completion<Result<Answer>> completion) -> io::Work {
     auto interruption = std::make_shared<Interruption>();
     workers_.pool.submit([client = client_, query, interruption, completion, &queries = workers_.queries] {
       if (!completion.is_done()) completion.complete(client->run(query, *interruption));

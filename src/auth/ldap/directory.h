@@ -31,7 +31,7 @@ struct Workers {
   io::asio::WorkerPool pool{"ldap", max_connections};
 };
 
-// Thread-safe. Both queries fail with ErrorCode::unavailable if the server cannot be asked. Only the log has the cause.
+// Thread-safe. All queries fail with ErrorCode::unavailable if the server cannot be asked. Only the log has the cause.
 class Directory final : public PasswordVerifier, public GroupLookup {
  public:
   // Fails as check_settings() does. The references must outlive every query.
@@ -42,12 +42,12 @@ class Directory final : public PasswordVerifier, public GroupLookup {
 
   io::Task<Verdict> verify(const UserPassword& sent) override;
   std::optional<CheckLimits> limits() const override { return CheckLimits{password_cache_ttl, max_logins}; }
-  io::Task<Result<std::optional<std::vector<std::string>>>> groups_of(std::string user) override;
+  io::Task<Result<std::optional<DirectoryEntry>>> find(std::string user) override;
+  io::Task<Result<bool>> has_entry(std::string user) override;
 
  private:
-  using Answer = Result<std::optional<User>>;
-  io::Task<Answer> ask(Query query);
-  io::Task<Answer> run_on_worker(Query query);
+  io::Task<Result<Answer>> ask(Query query);
+  io::Task<Result<Answer>> run_on_worker(Query query);
 
   const std::shared_ptr<Client> client_;  // Shared with the queries that still run after their time limit.
   Workers& workers_;

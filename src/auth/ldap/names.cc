@@ -2,18 +2,42 @@
 
 #include <algorithm>
 #include <cctype>
+#include <charconv>
 
 #include "base/bytes.h"
 
 namespace hansa::auth::ldap {
 
-std::string search_filter(const LdapSettings& settings, std::string_view user) {
-  std::string filter = "(" + settings.user_attribute + "=";
-  for (const char& c : user) {
+namespace {
+
+std::string equality_filter(std::string_view attribute, std::string_view value) {
+  std::string filter = "(" + std::string(attribute) + "=";
+  for (const char& c : value) {
     const bool literal = c >= ' ' && c <= '~' && !std::string_view("*()\\").contains(c);
     filter += literal ? std::string{c} : "\\" + hex_encode(as_bytes({&c, 1}));
   }
-  filter += ')';
+  return filter + ')';
+}
+
+}  // namespace
+
+std::string group_filter(const std::vector<std::string>& members, std::string_view user) {
+  std::string filter = user.empty() ? "(|" : "(|" + equality_filter("memberUid", user);
+  for (const std::string& dn : members) filter += equality_filter("member", dn) + equality_filter("uniqueMember", dn);
+  return filter + ')';
+}
+
+bool means_disabled(std::string_view attribute, std::string_view value) {
+  constexpr unsigned account_disable_flag = 2;
+  if (attribute == "pwdAccountLockedTime") return value == "000001010000Z";
+  if (attribute == "nsAccountLock") return value == "TRUE" || value == "true" || value == "True";
+  unsigned flags = 0;
+  std::from_chars(value.data(), value.data() + value.size(), flags);
+  return attribute == "userAccountControl" && (flags & account_disable_flag) != 0;
+}
+
+std::string search_filter(const LdapSettings& settings, std::string_view user) {
+  std::string filter = equality_filter(settings.user_attribute, user);
   const std::string& more = settings.user_filter;
   if (more.empty()) return filter;
   return "(&" + filter + (more.starts_with('(') ? more : "(" + more + ")") + ")";
