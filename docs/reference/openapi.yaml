@@ -493,6 +493,7 @@ components:
         label: {type: string}
         scopes: {type: array, items: {type: string}}
         zotScopes: {type: array, items: {type: string}, description: The scopes of an imported key. They have no effect.}
+        loginNeededBy: {type: string, format: date-time, description: The key is suspended from then on unless its owner is confirmed.}
         parent: {type: string, description: The key that created this one.}
         createdAt: {type: string, format: date-time}
         expirationDate: {type: string, format: date-time, description: '0001-01-01T00:00:00Z means never.'}

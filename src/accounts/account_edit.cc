@@ -47,6 +47,37 @@ Result<std::vector<ApiKeyRecord>> AccountEdit::api_keys() const {
   return records_with_ids<ApiKeyRecord>(*view_, keys::api_key_prefix, record_.api_keys);
 }
 
+Result<void> AccountEdit::check_subject(const std::string& origin, const std::string& subject) const {
+  const Binding* const binding = record_.binding_of(origin);
+  if (subject.empty() || (binding != nullptr && binding->subject == subject)) return {};
+  return make_error(ErrorCode::unauthenticated, Subject::request, "the name is no longer bound to this account");
+}
+
+Result<void> AccountEdit::put_binding(const std::string& origin, Binding binding) {
+  if (!record_.bindings.contains(origin)) {
+    if (totals_.bindings >= max_bindings / totals_shards) return registry_is_full("user names");
+    ++totals_.bindings;
+  }
+  const bool can_have_keys = origin == ldap_origin || origin.starts_with(openid_origin_prefix);
+  if (can_have_keys && record_.imported_origin.empty()) record_.imported_origin = origin;
+  record_.bindings[origin] = std::move(binding);
+  record_changed_ = true;
+  return {};
+}
+
+void AccountEdit::remove_binding(const std::string& origin) {
+  if (record_.bindings.erase(origin) == 0) return;
+  totals_.bindings -= std::min<std::uint64_t>(1, totals_.bindings);
+  record_.groups.erase(origin);
+  if (record_.imported_origin == origin) record_.imported_origin.clear();
+  record_changed_ = true;
+}
+
+void AccountEdit::set_unbound_since(std::int64_t time_ms) {
+  record_.unbound_since_ms = time_ms;
+  record_changed_ = true;
+}
+
 Result<void> AccountEdit::set_groups(const std::string& origin, std::vector<std::string> groups) {
   std::size_t bytes = 0;
   for (const std::string& group : groups) bytes += group.size() + std::string_view(R"("",)").size();
@@ -97,9 +128,9 @@ void AccountEdit::remove(const ApiKeyRecord& key) {
 }
 
 catalog::Plan AccountEdit::finish() && {
-  if (commit_.puts.empty() && commit_.deletes.empty()) return {};
+  if (commit_.puts.empty() && commit_.deletes.empty() && !record_changed_) return {};
   put_record(commit_, keys::totals(user_), std::move(totals_));
-  if (record_.sessions.empty() && record_.api_keys.empty()) {
+  if (record_.sessions.empty() && record_.api_keys.empty() && record_.bindings.empty()) {
     commit_.deletes.push_back(keys::user(user_));
   } else {
     put_record(commit_, keys::user(user_), std::move(record_));

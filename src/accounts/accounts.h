@@ -1,5 +1,5 @@
-// Accounts gives access to everything that the metadata store holds about users: sessions, API keys, signing keys,
-// stars and bookmarks, and the credentials of cache nodes. It starts no task and writes nothing by itself. See
+// Accounts gives access to everything that the metadata store holds about users: sessions, API keys, names, signing
+// keys, stars and bookmarks, and the credentials of cache nodes. It starts no task and writes nothing by itself. See
 // docs/design/accounts.md.
 //
 // Thread safety: all methods may be called concurrently. The constructor's arguments must outlive the object.
@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "accounts/api_keys.h"
+#include "accounts/bindings.h"
 #include "accounts/cache_credentials.h"
 #include "accounts/key_usage.h"
 #include "accounts/preferences.h"
@@ -29,6 +30,7 @@ class Accounts {
         key_usage_(catalog),
         sessions_(catalog, reader_, random),
         api_keys_(catalog, reader_, key_usage_, random),
+        bindings_(catalog, reader_, random, node_secret),
         signing_keys_(catalog, reader_, random, std::move(node_secret)),
         cache_credentials_(catalog, reader_, random),
         preferences_(catalog) {}
@@ -36,6 +38,7 @@ class Accounts {
   catalog::Catalog& catalog() { return catalog_; }
   Sessions& sessions() { return sessions_; }
   ApiKeys& api_keys() { return api_keys_; }
+  Bindings& bindings() { return bindings_; }
   KeyUsage& key_usage() { return key_usage_; }
   StoredSigningKeys& signing_keys() { return signing_keys_; }
   CacheCredentials& cache_credentials() { return cache_credentials_; }
@@ -50,6 +53,7 @@ class Accounts {
   KeyUsage key_usage_;
   Sessions sessions_;
   ApiKeys api_keys_;
+  Bindings bindings_;
   StoredSigningKeys signing_keys_;
   CacheCredentials cache_credentials_;
   Preferences preferences_;

@@ -87,6 +87,42 @@ TEST_F(AccountsTest, SessionsAndKeysExpireAndAreRemovedLater) {
   EXPECT_EQ(revision(), idle);
 }
 
+TEST_F(AccountsTest, TheMaximumLifetimeAlsoEndsEarlierKeys) {
+  const CreatedKey unlimited = create(ann).value();
+  accounts.api_keys().set_max_lifetime(days(2));
+  EXPECT_EQ(create(ann, in(days(3))).error().code, ErrorCode::invalid);
+  const std::int64_t limit = in(days(2));
+  EXPECT_EQ(create(ann).value().record.expires_ms, limit);
+  EXPECT_TRUE(find(unlimited));
+  fixture.clock.jump_wall(days(2));
+  EXPECT_EQ(find(unlimited).refusal, "it has expired");
+}
+
+TEST_F(AccountsTest, AReleaseRevokesAllCredentialsOfTheSubjectWithItsImportedKeys) {
+  const CreatedKey local = create(ann).value();
+  std::vector<ApiKeyRecord> imported(max_keys_per_edit + 1);
+  for (std::size_t i = 0; i < imported.size(); ++i) imported[i].id = imported[i].hash = std::to_string(i);
+  ASSERT_TRUE(run(accounts.api_keys().add_imported("ann", {}, imported)));
+  ASSERT_TRUE(run(accounts.bindings().change(
+      "ann", "ldap", [](const UserRecord&) { return std::optional(BindingChange{.binding = {.subject = "1"}}); })));
+  const std::string id = log_in({.user = "ann", .origin = "ldap", .subject = "1"});
+  EXPECT_FALSE(run(accounts.sessions().start({.user = "ann", .origin = "ldap", .subject = "2"})));
+  EXPECT_EQ(run(accounts.bindings().release({.user = "ann", .origin = "ldap", .subject = "2"})).value(), 0U);
+  EXPECT_EQ(run(accounts.bindings().release({.user = "ann", .origin = "ldap", .subject = "1"})).value(),
+            imported.size() + 1);
+  EXPECT_FALSE(session(id));
+  EXPECT_TRUE(find(local));
+  EXPECT_TRUE(run(accounts.bindings().current("ann")).value().bindings.empty());
+}
+
+TEST_F(AccountsTest, OnlyTheNodeSecretOpensARefreshToken) {
+  const std::string sealed = accounts.bindings().seal("token");
+  EXPECT_NE(sealed, accounts.bindings().seal("token"));
+  EXPECT_EQ(Accounts(*fixture.catalog, fixture.random, {"next", "node secret"}, std::nullopt).bindings().unseal(sealed),
+            "token");
+  EXPECT_EQ(Accounts(*fixture.catalog, fixture.random, "other", std::nullopt).bindings().unseal(sealed), "");
+}
+
 TEST_F(AccountsTest, ALoginDisplacesTheOldestSessionUnlessItIsNew) {
   const std::string oldest = log_in({.user = "ann"});
   const std::string second = log_in({.user = "ann"});
@@ -172,9 +208,9 @@ TEST_F(AccountsTest, ASigningKeyRotatesWhenDueAndVerifiesForAWhileAfterwards) {
   fixture.clock.jump_wall(hours(1));
   run_housekeeping();
   EXPECT_NE(run(signing.current()).value().secret, old.secret);
-  EXPECT_EQ(run(signing.find(old.id)).value().value().secret, old.secret);
+  EXPECT_EQ(run(signing.find(old.id, "")).value().value().secret, old.secret);
   fixture.clock.jump_wall(retired_key_lifetime);
-  EXPECT_FALSE(run(signing.find(old.id)).value());
+  EXPECT_FALSE(run(signing.find(old.id, "")).value());
 }
 
 TEST_F(AccountsTest, SigningKeysDependOnTheNodeSecret) {

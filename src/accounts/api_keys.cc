@@ -7,10 +7,12 @@
 
 #include "accounts/account_edit.h"
 #include "accounts/batches.h"
+#include "accounts/bindings.h"
 #include "accounts/stored.h"
 #include "accounts/times.h"
 #include "base/bytes.h"
 #include "crypto/digest.h"
+#include "io/wait.h"
 
 namespace hansa::accounts {
 namespace {
@@ -58,8 +60,9 @@ Result<void> inherit_from_key(catalog::Snapshot& view, const std::string& parent
 
 // Gives `key` the origin of its creator. The creator's session or key is read again, because the commit then conflicts
 // with a concurrent revocation.
-Result<void> inherit_from_creator(catalog::Snapshot& view, const auth::Identity& creator, AccountEdit& edit,
+Result<void> inherit_from_creator(catalog::Snapshot& view, const KeyRequest& request, AccountEdit& edit,
                                   ApiKeyRecord& key) {
+  const auth::Identity& creator = request.creator;
   if (creator.method == auth::Method::api_key) return inherit_from_key(view, creator.credential, key);
   if (creator.method == auth::Method::session) {
     HANSA_TRY(const auto session, find_record<SessionRecord>(view, keys::session(creator.credential)));
@@ -72,6 +75,7 @@ Result<void> inherit_from_creator(catalog::Snapshot& view, const auth::Identity&
                       "a certificate or a token cannot create a key, which would outlive it; log in with a password");
   }
   key.origin = creator.method == auth::Method::ldap ? ldap_origin : htpasswd_origin;
+  HANSA_CHECK(edit.check_subject(key.origin, request.subject));
   return edit.set_groups(key.origin, creator.groups);
 }
 
@@ -93,6 +97,7 @@ Result<catalog::Plan> plan_import_keys(const catalog::Planning& planning, const 
     key.user = user;
     if (key.origin.empty()) key.origin = zot_origin;
     key.imported = true;
+    if (key.origin == zot_origin) edit.set_unbound_since(unix_ms(planning.wall));
     HANSA_CHECK(edit.add(std::move(key)));
     ++added;
   }
@@ -122,6 +127,12 @@ std::string hash_of_api_key(std::string_view key) {
   return hex_encode(as_bytes(crypto::sha256(key.substr(secret_prefix.size()))));
 }
 
+std::int64_t ApiKeys::expiry_of(const ApiKeyRecord& key) const {
+  const std::int64_t limit_ms = milliseconds_in(max_lifetime_.load());
+  if (limit_ms == 0) return key.expires_ms;
+  return key.expires_ms == 0 ? key.created_ms + limit_ms : std::min(key.expires_ms, key.created_ms + limit_ms);
+}
+
 io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
   ApiKeyRecord draft;
   draft.created_ms = unix_ms(catalog_.wall_time());
@@ -134,10 +145,14 @@ io::Task<Result<CreatedKey>> ApiKeys::create(KeyRequest request) {
   draft.user_agent = request.user_agent.substr(0, max_user_agent_bytes);
   draft.scopes = request.scopes;
   draft.expires_ms = request.expires_ms;
+  if (const std::int64_t latest_ms = expiry_of(draft); request.expires_ms > latest_ms) {
+    co_return refuse_key(ErrorCode::invalid, "a key of this registry must expire by " + format_time(latest_ms));
+  }
   catalog::Planner planner = [&](const catalog::Planning& planning) -> Result<catalog::Plan> {
     created.record = draft;
     HANSA_TRY(auto edit, AccountEdit::begin(planning, draft.user));
-    HANSA_CHECK(inherit_from_creator(planning.view, request.creator, edit, created.record));
+    HANSA_CHECK(inherit_from_creator(planning.view, request, edit, created.record));
+    created.record.expires_ms = expiry_of(created.record);
     if (edit.api_key_count() >= max_api_keys_per_user) {
       return refuse_key(ErrorCode::too_many, "a user may have at most " + std::to_string(max_api_keys_per_user) +
                                                  " API keys; revoke one first");
@@ -160,15 +175,19 @@ io::Task<Result<std::size_t>> ApiKeys::add_imported(std::string user, std::vecto
 io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::read_key(const ReadPoint& point, std::string id) {
   using Found = Credential<ApiKeyRecord>;
   HANSA_CO_TRY(auto key, co_await reader_.read<ApiKeyRecord>(point, keys::api_key(id)));
-  if (key == nullptr || key->suspended || key->expired_at(unix_ms(catalog_.wall_time()))) co_return Found{};
+  if (key == nullptr) co_return Found{};
+  if (key->suspended) co_return Found{.refusal = "a restore has suspended it; see hansa auth enable"};
+  if (const std::int64_t end_ms = expiry_of(*key); end_ms != 0 && unix_ms(catalog_.wall_time()) >= end_ms) {
+    co_return Found{.refusal = "it has expired"};
+  }
   HANSA_CO_TRY(auto owner, co_await reader_.read<UserRecord>(point, keys::user(key->user)));
   co_return owner == nullptr ? Found{} : Found{std::move(key), std::move(owner), point.passed()};
 }
 
-io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find_by_secret(std::string_view secret) {
+io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find_by_secret(std::string_view secret, std::string client) {
   const std::string hash = hash_of_api_key(secret);
   const std::string link_key = keys::key_hash(hash);
-  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(link_key, {}));
+  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(link_key, std::move(client)));
   HANSA_CO_TRY(const auto link, co_await reader_.read<KeyHashRecord>(point, link_key));
   if (link == nullptr) co_return Credential<ApiKeyRecord>{};
   HANSA_CO_TRY(auto found, co_await read_key(point, link->id));
@@ -177,9 +196,9 @@ io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find_by_secret(std::string_v
   co_return found;
 }
 
-io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find(std::string id) {
+io::Task<Result<Credential<ApiKeyRecord>>> ApiKeys::find(std::string id, std::string client) {
   const std::string key = keys::api_key(id);
-  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, {}));
+  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, std::move(client)));
   co_return co_await read_key(point, std::move(id));
 }
 
@@ -191,7 +210,17 @@ io::Task<Result<Page<ApiKeyRecord>>> ApiKeys::list(ListQuery query) {
   HANSA_CO_CHECK(co_await catalog_.barrier());
   HANSA_CO_TRY(auto page, co_await list_records<ApiKeyRecord>(catalog_, std::move(query)));
   HANSA_CO_CHECK(co_await catalog_.await_stable());
-  for (ApiKeyRecord& key : page.records) key.last_used_ms = usage_.last_use(key);
+  auto complete = [&]() -> Result<void> {
+    HANSA_TRY(auto view, catalog_.snapshot());
+    for (ApiKeyRecord& key : page.records) {
+      HANSA_TRY(const auto owner, find_record<UserRecord>(view, keys::user(key.user)));
+      key.suspends_ms = owner ? suspension_time(*owner, key.origin) : 0;
+      key.expires_ms = expiry_of(key);
+      key.last_used_ms = usage_.last_use(key);
+    }
+    return {};
+  };
+  HANSA_CO_CHECK(co_await io::blocking(io::Pool::metadata, std::move(complete)));
   co_return page;
 }
 

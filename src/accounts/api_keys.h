@@ -6,6 +6,7 @@
 // Thread safety: all methods may be called concurrently. The constructor's arguments must outlive the object.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -34,6 +35,7 @@ struct KeyRequest {
   std::vector<std::string> scopes = {};
   std::int64_t expires_ms = 0;  // 0 means never, or when the creating key expires.
   std::string user_agent = {};
+  std::string subject = {};  // Of a creator with an LDAP password. It must have the name (Binding).
 };
 
 struct CreatedKey {
@@ -46,6 +48,9 @@ class ApiKeys {
   ApiKeys(catalog::Catalog& catalog, RecordReader& reader, KeyUsage& usage, io::Random& random)
       : catalog_(catalog), reader_(reader), usage_(usage), random_(random) {}
 
+  // Makes all keys, also existing ones, expire this long after their creation at the latest. Zero is no limit.
+  void set_max_lifetime(io::Duration limit) { max_lifetime_ = limit; }
+
   // Creates a key for its creator, who must have logged in with a password, a session or a key without scopes. A key
   // that another key creates expires no later than that key and is revoked with it. Fails with denied if these rules
   // are broken, with invalid for a bad label, scope or expiry, and with too_many if a limit is reached.
@@ -57,9 +62,9 @@ class ApiKeys {
                                              std::vector<ApiKeyRecord> records);
 
   // These look up a key for a request, and fail like RecordReader. `secret` must satisfy is_api_key()
-  // and outlive the task.
-  io::Task<Result<Credential<ApiKeyRecord>>> find_by_secret(std::string_view secret);
-  io::Task<Result<Credential<ApiKeyRecord>>> find(std::string id);
+  // and outlive the task. `client` counts for the limit on unknown credentials.
+  io::Task<Result<Credential<ApiKeyRecord>>> find_by_secret(std::string_view secret, std::string client = {});
+  io::Task<Result<Credential<ApiKeyRecord>>> find(std::string id, std::string client = {});
   // Records that a request was admitted with the key. It does no I/O.
   void note_use(const ApiKeyRecord& key);
   // Returns keys, including expired ones.
@@ -72,6 +77,8 @@ class ApiKeys {
   io::Task<Result<std::vector<ApiKeyRecord>>> revoke_all(std::string user);
 
  private:
+  // Returns the earlier of the key's own expiry and that by the maximum lifetime, or 0 for never.
+  std::int64_t expiry_of(const ApiKeyRecord& key) const;
   io::Task<Result<Credential<ApiKeyRecord>>> read_key(const ReadPoint& point, std::string id);
   // Revokes the key `root` with its descendants, or all of the user's keys if `root` is empty.
   io::Task<Result<std::vector<ApiKeyRecord>>> revoke_tree(std::string user, std::string root);
@@ -80,6 +87,7 @@ class ApiKeys {
   RecordReader& reader_;
   KeyUsage& usage_;
   io::Random& random_;
+  std::atomic<io::Duration> max_lifetime_ = io::Duration::zero();
 };
 
 }  // namespace hansa::accounts

@@ -33,7 +33,8 @@ template <class Record>
 struct Credential {
   std::shared_ptr<const Record> record = nullptr;
   std::shared_ptr<const UserRecord> owner = nullptr;
-  std::optional<auth::PassedBarrier> barrier = std::nullopt;  // nullopt during an outage of the metadata store.
+  std::optional<auth::PassedBarrier> barrier = std::nullopt;       // nullopt during an outage of the metadata store.
+  std::string_view refusal = "it is unknown or has been revoked";  // Why `record` is null. A constant, for the log.
 
   explicit operator bool() const { return record != nullptr; }
   // Returns the groups of the owner's latest login.

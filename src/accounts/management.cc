@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "accounts/login_requirement.h"
 #include "accounts/suspension.h"
 #include "accounts/times.h"
 #include "catalog/records/record_json.h"
@@ -34,7 +35,8 @@ nlohmann::json description_of(const ApiKeyRecord& key, std::int64_t now_ms) {
                          {"uuid", key.id},
                          {"user", key.user},
                          {"origin", key.origin}};
-  if (key.suspended) json["suspended"] = true;
+  if (key.suspended || (key.suspends_ms != 0 && now_ms >= key.suspends_ms)) json["suspended"] = true;
+  if (key.suspends_ms != 0) json["loginNeededBy"] = format_time(key.suspends_ms);
   if (!key.parent.empty()) json["parent"] = key.parent;
   if (!key.zot_scopes.empty()) json["zotScopes"] = key.zot_scopes;
   return json;
@@ -87,6 +89,26 @@ io::Task<Result<std::string>> Management::revoke(CredentialKind kind, Selection 
   HANSA_CO_TRY(const auto api_keys, co_await std::move(task));
   for (const ApiKeyRecord& key : api_keys) record("api_key_revoked", actor, key.id, key.user);
   co_return revoked_text(api_keys.size());
+}
+
+io::Task<Result<std::string>> Management::release_name(std::string user, Actor actor) {
+  // Keys that no login has bound yet would otherwise go to the next subject.
+  HANSA_CO_CHECK(co_await revoke(CredentialKind::session, {.user = user}, actor));
+  HANSA_CO_CHECK(co_await revoke(CredentialKind::api_key, {.user = user}, actor));
+  HANSA_CO_TRY(const UserRecord stored, co_await accounts_.bindings().current(user));
+  nlohmann::json origins = nlohmann::json::array();
+  for (const auto& [origin, binding] : stored.bindings) {
+    HANSA_CO_CHECK(co_await accounts_.bindings().release({.user = user, .origin = origin}));
+    record("name_released", actor, user, origin);
+    origins.push_back(origin);
+  }
+  co_return catalog::json::text_of({{"released", std::move(origins)}});
+}
+
+io::Task<Result<std::string>> Management::allow_anonymous(Actor actor) {
+  HANSA_CO_CHECK(co_await waive_logins(accounts_.catalog()));
+  record("logins_waived", actor, "", "");
+  co_return std::string("{}");
 }
 
 io::Task<Result<std::string>> Management::enable_keys(Selection selection, Actor actor) {

@@ -38,6 +38,10 @@ class Management {
   io::Task<Result<std::string>> list(CredentialKind kind, ListQuery query, std::string current = {});
   // Returns {"revoked": number}. Fails with invalid if the selection is empty.
   io::Task<Result<std::string>> revoke(CredentialKind kind, Selection selection, Actor actor);
+  // Revokes all of a user's credentials and frees the name for any source. Returns {"released": [origins]}.
+  io::Task<Result<std::string>> release_name(std::string user, Actor actor);
+  // Lets members without logins serve (login_requirement.h). Returns {}.
+  io::Task<Result<std::string>> allow_anonymous(Actor actor);
   // Enables the suspended API keys of the selection, or all if it is empty. Returns {"enabled": number}.
   io::Task<Result<std::string>> enable_keys(Selection selection, Actor actor);
   // Returns the key's description, and its secret as "apiKey".

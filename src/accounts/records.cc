@@ -24,9 +24,27 @@ void for_fields(Is<UserRecord> auto& record, auto field) {
   field("groups", record.groups);
   field("sessions", record.sessions);
   field("keys", record.api_keys);
+  field("bindings", record.bindings);
+  field("importedOrigin", record.imported_origin);
+  field("unboundSince", record.unbound_since_ms);
+}
+
+void for_fields(Is<Binding> auto& binding, auto field) {
+  field("subject", binding.subject);
+  field("confirmed", binding.confirmed_ms);
+  field("withdrawn", binding.withdrawn);
+  field("refresh", binding.refresh_token);
+  field("refreshExpires", binding.refresh_expires_ms);
+  field("offline", binding.offline);
+  field("busyUntil", binding.busy_until_ms);
+}
+
+void for_fields(Is<LoginRequirementRecord> auto& record, auto field) {
+  field("waivedUntil", record.waived_until_ms);
 }
 
 void for_fields(Is<TotalsRecord> auto& record, auto field) {
+  field("bindings", record.bindings);
   field("sessions", record.sessions);
   field("keys", record.api_keys);
 }
@@ -36,6 +54,8 @@ void for_fields(Is<SessionRecord> auto& record, auto field) {
   field("user", record.user);
   field("origin", record.origin);
   field("password", record.password_fingerprint);
+  field("subject", record.subject);
+  field("sid", record.provider_session);
   field("agent", record.user_agent);
   field("address", record.address);
   field("created", record.created_ms);
@@ -88,6 +108,9 @@ void for_fields(Is<StarCountRecord> auto& record, auto field) {
 struct FieldWriter {
   nlohmann::json& json;
   void operator()(const char* name, const auto& value) const { json[name] = value; }
+  void operator()(const char* name, const std::map<std::string, Binding>& bindings) const {
+    for (const auto& [origin, binding] : bindings) for_fields(binding, FieldWriter{json[name][origin]});
+  }
   void operator()(const char* name, const std::vector<SigningKeysRecord::Key>& list) const {
     for (const auto& key : list) {
       json[name].push_back(
@@ -99,6 +122,13 @@ struct FieldWriter {
 struct FieldReader {
   catalog::json::Fields& fields;
   void operator()(const char* name, auto& value) const { fields.take(name, value); }
+  void operator()(const char* name, std::map<std::string, Binding>& bindings) const {
+    const nlohmann::json stored = fields.take_json(name);
+    for (const auto& entry : stored.items()) {
+      catalog::json::Fields own(entry.value());
+      for_fields(bindings[entry.key()], FieldReader{own});
+    }
+  }
   void operator()(const char* name, std::vector<SigningKeysRecord::Key>& list) const {
     for (const nlohmann::json& key : fields.take_json(name)) {
       list.push_back({.id = key.at("id").get<std::string>(),
@@ -168,6 +198,8 @@ template std::string encode(const SigningKeysRecord&);
 template Result<SigningKeysRecord> decode(std::string_view);
 template std::string encode(const CacheCredentialRecord&);
 template Result<CacheCredentialRecord> decode(std::string_view);
+template std::string encode(const LoginRequirementRecord&);
+template Result<LoginRequirementRecord> decode(std::string_view);
 template std::string encode(const MarksRecord&);
 template Result<MarksRecord> decode(std::string_view);
 template std::string encode(const StarCountRecord&);

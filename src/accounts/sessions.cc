@@ -20,6 +20,8 @@ SessionRecord new_session(const Login& login, std::string id, std::int64_t now_m
   session.user = login.user;
   session.origin = login.origin;
   session.password_fingerprint = login.password_fingerprint;
+  session.subject = login.subject;
+  session.provider_session = login.provider_session;
   session.user_agent = login.user_agent.substr(0, max_user_agent_bytes);
   session.address = login.address;
   session.created_ms = now_ms;
@@ -30,6 +32,7 @@ SessionRecord new_session(const Login& login, std::string id, std::int64_t now_m
 Result<catalog::Plan> plan_start_session(const catalog::Planning& planning, const Login& login, const std::string& id) {
   const std::int64_t now_ms = unix_ms(planning.wall);
   HANSA_TRY(auto edit, AccountEdit::begin(planning, login.user));
+  HANSA_CHECK(edit.check_subject(login.origin, login.subject));
   HANSA_TRY(const auto sessions, edit.sessions());
   if (sessions.size() >= max_sessions_per_user) {
     const std::int64_t age_ms = now_ms - sessions.front().created_ms;
@@ -63,7 +66,8 @@ io::Task<Result<Credential<SessionRecord>>> Sessions::find(std::string id, std::
   const std::string key = keys::session(id);
   HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(key, client));
   HANSA_CO_TRY(auto session, co_await reader_.read<SessionRecord>(point, key));
-  if (session == nullptr || unix_ms(catalog_.wall_time()) >= session->expires_ms) co_return Found{};
+  if (session == nullptr) co_return Found{};
+  if (unix_ms(catalog_.wall_time()) >= session->expires_ms) co_return Found{.refusal = "it has expired"};
   HANSA_CO_TRY(auto owner, co_await reader_.read<UserRecord>(point, keys::user(session->user)));
   co_return owner == nullptr ? Found{} : Found{std::move(session), std::move(owner), point.passed()};
 }
@@ -103,6 +107,26 @@ io::Task<Result<std::vector<SessionRecord>>> Sessions::revoke_all(std::string us
   };
   HANSA_CO_CHECK(co_await catalog_.barrier());  // No commit checks a view that shows nothing to revoke.
   HANSA_CO_CHECK(co_await catalog_.submit(std::move(planner)));
+  co_return ended;
+}
+
+io::Task<Result<std::vector<SessionRecord>>> Sessions::revoke_by_provider(std::string origin, std::string subject,
+                                                                          std::string provider_session) {
+  std::vector<SessionRecord> ended;
+  ListQuery query;
+  do {
+    HANSA_CO_TRY(const auto page, co_await list(query));
+    for (const SessionRecord& session : page.records) {
+      // A provider may name a session in the logout token that it has not named in the ID token.
+      const bool same_session = provider_session.empty() || session.provider_session == provider_session ||
+                                (session.provider_session.empty() && !subject.empty());
+      if (session.origin != origin || !same_session || (!subject.empty() && session.subject != subject)) continue;
+      const auto revoked = co_await revoke(session.id, "");
+      if (!revoked && revoked.error().code != ErrorCode::not_found) co_return revoked.error();
+      if (revoked) ended.push_back(session);
+    }
+    query.after = page.next;
+  } while (!query.after.empty());
   co_return ended;
 }
 

@@ -30,6 +30,8 @@ struct Login {
   std::string password_fingerprint = {};
   std::string user_agent = {};
   std::string address = {};
+  std::string subject = {};  // If set, it must have the name at the origin (Binding).
+  std::string provider_session = {};
 };
 
 // Returns the id of the session with this secret, or an empty string if `secret` does not have the form of one.
@@ -53,6 +55,10 @@ class Sessions {
   io::Task<Result<std::vector<SessionRecord>>> revoke(std::string id, std::string user);
   // Ends all sessions of a user and returns them.
   io::Task<Result<std::vector<SessionRecord>>> revoke_all(std::string user);
+  // Ends the sessions of an identity provider that have the subject and the provider's session, and returns them. One
+  // of the two may be empty, and then matches all.
+  io::Task<Result<std::vector<SessionRecord>>> revoke_by_provider(std::string origin, std::string subject,
+                                                                  std::string provider_session);
 
  private:
   catalog::Catalog& catalog_;

@@ -58,8 +58,9 @@ auth::SigningKey StoredSigningKeys::derive(const KeyEntry& key) const {
 }
 
 // `presented` has the meaning of `key` in RecordReader::begin().
-io::Task<RecordReader::Found<SigningKeysRecord>> StoredSigningKeys::read_fresh(std::string presented) {
-  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(presented, {}));
+io::Task<RecordReader::Found<SigningKeysRecord>> StoredSigningKeys::read_fresh(std::string presented,
+                                                                               std::string client) {
+  HANSA_CO_TRY(const ReadPoint point, co_await reader_.begin(presented, std::move(client)));
   co_return co_await reader_.read<SigningKeysRecord>(point, std::string(keys::signing_keys));
 }
 
@@ -68,11 +69,11 @@ io::Task<Result<auth::SigningKey>> StoredSigningKeys::current() {
   co_return derive(entries_of(record.get()).back());
 }
 
-io::Task<Result<std::optional<auth::SigningKey>>> StoredSigningKeys::find(std::string id) {
+io::Task<Result<std::optional<auth::SigningKey>>> StoredSigningKeys::find(std::string id, std::string client) {
   HANSA_CO_TRY(auto record, co_await reader_.read_recent<SigningKeysRecord>(std::string(keys::signing_keys)));
   if (std::ranges::count(entries_of(record.get()), id, &KeyEntry::id) == 0) {
     // Another node may just have rotated. No record has this key, so the request counts as an unknown credential.
-    HANSA_CO_TRY(record, co_await read_fresh(std::string(keys::signing_keys) + "/unknown"));
+    HANSA_CO_TRY(record, co_await read_fresh(std::string(keys::signing_keys) + "/unknown", std::move(client)));
   }
   const auto& entries = entries_of(record.get());
   const auto found = std::ranges::find(entries, id, &KeyEntry::id);

@@ -39,7 +39,7 @@ class StoredSigningKeys final : public auth::SigningKeys {
       : catalog_(catalog), reader_(reader), random_(random), node_secret_(std::move(node_secret)) {}
 
   io::Task<Result<auth::SigningKey>> current() override;
-  io::Task<Result<std::optional<auth::SigningKey>>> find(std::string id) override;
+  io::Task<Result<std::optional<auth::SigningKey>>> find(std::string id, std::string client) override;
 
   // Returns the keys that verify, oldest first. The last one is current.
   io::Task<Result<std::vector<SigningKeysRecord::Key>>> list();
@@ -50,7 +50,7 @@ class StoredSigningKeys final : public auth::SigningKeys {
 
  private:
   auth::SigningKey derive(const SigningKeysRecord::Key& key) const;
-  io::Task<RecordReader::Found<SigningKeysRecord>> read_fresh(std::string presented);
+  io::Task<RecordReader::Found<SigningKeysRecord>> read_fresh(std::string presented, std::string client = {});
 
   catalog::Catalog& catalog_;
   RecordReader& reader_;

@@ -15,6 +15,8 @@ io::Task<Result<std::string>> run_auth_request(accounts::Management& management,
   if (verb == "signing-keys") co_return co_await management.list_signing_keys();
   if (verb == "rotate") co_return co_await management.rotate_signing_key(cluster::flag_in(request, "revokeOld"), actor);
   if (verb == "enable") co_return co_await management.enable_keys({.id = text("id"), .user = text("user")}, actor);
+  if (verb == "release") co_return co_await management.release_name(text("user"), actor);
+  if (verb == "allow-anonymous") co_return co_await management.allow_anonymous(actor);
   const auto kind = text("kind") == "sessions" ? accounts::CredentialKind::session : accounts::CredentialKind::api_key;
   if (verb == "list") co_return co_await management.list(kind, {.user = text("user"), .after = text("after")});
   if (verb == "revoke") co_return co_await management.revoke(kind, {.id = text("id"), .user = text("user")}, actor);

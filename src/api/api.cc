@@ -1,6 +1,7 @@
 #include "api/api.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "api/access_log.h"
@@ -43,6 +44,7 @@ Result<oci::RepositoryName> repository_of(const std::vector<std::string_view>& s
 // A coarse permission check before the body is read. The registry does the precise check.
 bool permitted(const Call& call, Need need) {
   switch (need) {
+    case Need::undeclared: return false;
     case Need::nothing:
     case Need::identity: return true;
     case Need::read_or_ticket:
@@ -65,6 +67,7 @@ bool outside_key_scopes(const Call& call, Need need) {
   if (login.rights != auth::Rights::narrowed) return false;
   const auth::Access scopes(login.identity, login.policy);
   switch (need) {
+    case Need::undeclared:
     case Need::nothing:
     case Need::identity: return false;
     case Need::read_or_ticket:
@@ -283,6 +286,17 @@ class Api {
 };
 
 }  // namespace
+
+std::string describe_routes(const Options& options, const std::vector<Route>& routes) {
+  nlohmann::json listed = nlohmann::json::array();
+  for (const auto& some : {operation_routes(options.metrics_path), routes}) {
+    for (const Route& route : some) {
+      listed.push_back(
+          {{"method", http::to_string(route.method)}, {"path", route.pattern}, {"needs", to_string(route.need)}});
+    }
+  }
+  return nlohmann::json{{"routes", std::move(listed)}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
 
 http::Handler make_handler(Services services, std::vector<Route> routes) {
   auto all = operation_routes(services.options.metrics_path);

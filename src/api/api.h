@@ -60,4 +60,7 @@ struct Services {
 //   http::listen(loops, options, api::make_handler(services, api::distribution::routes()), log)
 http::Handler make_handler(Services services, std::vector<Route> routes);
 
+// Returns {"routes": [{"method": ..., "path": ..., "needs": ...}]} for all routes that such a handler serves.
+std::string describe_routes(const Options& options, const std::vector<Route>& routes);
+
 }  // namespace hansa::api

@@ -1,12 +1,19 @@
 #include "api/credentials.h"
 
+#include <algorithm>
 #include <string>
 
 #include "api/external_url.h"
+#include "api/token.h"
 #include "http/server/client_network.h"
 
 namespace hansa::api {
 namespace {
+
+bool asks_only_to_pull(const http::Request& request) {
+  const auto scopes = request.query.all("scope");
+  return !scopes.empty() && std::ranges::all_of(scopes, [](std::string_view one) { return one.ends_with(":pull"); });
+}
 
 auth::Target target_of(const http::Request& request, Need need, const oci::RepositoryName& repository) {
   using Kind = auth::Target::Kind;
@@ -18,6 +25,7 @@ auth::Target target_of(const http::Request& request, Need need, const oci::Repos
   }
   if (need == Need::metrics) return {.kind = Kind::metrics};
   const auto& path = request.segments;
+  if (request.path().ends_with(token_path) && asks_only_to_pull(request)) return {.kind = Kind::pull_token};
   if (path.size() != 2 || path[0] != "v2") return {};
   return {.kind = path[1].empty() ? Kind::ping : path[1] == "_catalog" ? Kind::catalog : Kind::other};
 }

@@ -30,10 +30,28 @@ bool fits_segment(const std::string& expected, const std::string& segment, std::
 
 }  // namespace
 
+std::string_view to_string(Need need) {
+  switch (need) {
+    case Need::undeclared: break;
+    case Need::nothing: return "nothing";
+    case Need::identity: return "identity";
+    case Need::read: return "read";
+    case Need::read_or_ticket: return "read_or_ticket";
+    case Need::push: return "push";
+    case Need::remove: return "delete";
+    case Need::metrics: return "metrics";
+    case Need::user: return "user";
+    case Need::status: return "status";
+    case Need::admin: return "admin";
+  }
+  return "undeclared";
+}
+
 RouteTable::RouteTable(std::vector<Route> routes) : routes_(std::move(routes)) {
   patterns_.reserve(routes_.size());
   for (const auto& route : routes_) {
     HANSA_ASSERT(route.pattern.starts_with('/') && route.handler != nullptr, "a route needs a path and a handler");
+    HANSA_ASSERT(route.need != Need::undeclared, "a route declares the permission that it needs");
     patterns_.push_back(compile(route.pattern));
   }
 }

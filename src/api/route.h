@@ -28,9 +28,10 @@ inline constexpr std::uint64_t small_body = 64 * 1024;  // Size limit in bytes f
 
 // The permission that a client needs before the handler runs.
 enum class Need : std::uint8_t {
-  nothing,   // None. Credentials are ignored.
-  identity,  // Authenticated, or anonymous if that is allowed.
-  read,      // Read permission on {name}.
+  undeclared,  // RouteTable refuses such a route.
+  nothing,     // None. Credentials are ignored.
+  identity,    // Authenticated, or anonymous if that is allowed.
+  read,        // Read permission on {name}.
   // Like `read`, unless the request has a "ticket" parameter from another member's redirect. Clients drop credentials
   // on redirects, so the handler checks the ticket instead.
   read_or_ticket,
@@ -41,6 +42,9 @@ enum class Need : std::uint8_t {
   status,   // Permission to see the status of the cluster.
   admin,    // An administrator. There is none without accessControl, and it is never anonymous.
 };
+
+// Returns the name of the enumerator, or "delete" for `remove`.
+std::string_view to_string(Need need);
 
 // The arguments of a handler. Valid until the handler returns.
 struct Call {
@@ -61,7 +65,7 @@ using RouteHandler = std::function<io::Task<Result<http::Response>>(Call& call)>
 struct Route {
   http::Method method = http::Method::get;
   std::string pattern;
-  Need need = Need::identity;
+  Need need = Need::undeclared;
   RouteHandler handler = nullptr;
   // A larger Content-Length is rejected before the handler runs. nullopt is for streamed bodies of any length.
   std::optional<std::uint64_t> body_limit = small_body;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "auth/conditions.h"
+#include "base/mutant.h"
 
 namespace hansa::auth {
 namespace {
@@ -17,6 +18,7 @@ class NarrowedPolicy final : public AccessPolicy {
   NarrowedPolicy(PolicyPtr base, PolicyPtr limit) : base_(std::move(base)), limit_(std::move(limit)) {}
 
   bool allows(const Identity& caller, Action action, const oci::RepositoryName& repository) const override {
+    if (mutant(Mutant::scope_unchecked)) return base_->allows(caller, action, repository);
     return limit_->allows(caller, action, repository) && base_->allows(caller, action, repository);
   }
   bool is_admin(const Identity& caller) const override { return limit_->is_admin(caller) && base_->is_admin(caller); }

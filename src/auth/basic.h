@@ -14,6 +14,7 @@ inline constexpr std::size_t max_authorization = 8 * 1024;  // Maximum field len
 struct UserPassword {
   std::string user;
   std::string password;
+  std::string client = {};  // See Credentials::client. The parsers leave it empty.
 };
 
 // Returns an ErrorCode::unauthenticated error about the request.

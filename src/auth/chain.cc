@@ -13,6 +13,8 @@
 namespace hansa::auth {
 namespace {
 
+constexpr std::string_view no_credentials = "no credentials were sent";
+
 std::optional<std::string_view> bearer_token_of(const Credentials& credentials) {
   return credentials.authorization ? after_scheme(*credentials.authorization, "bearer") : std::nullopt;
 }
@@ -48,17 +50,18 @@ class Chain::Methods {
 
   io::Task<Result<Admission>> authenticate(const Credentials& credentials) {
     if (credentials.several) co_return unauthenticated_error("there is more than one Authorization field");
-    if (!settings.has_methods()) co_return admit(settings, credentials, {});
+    if (!settings.has_methods()) co_return without_logins(credentials);
     if (has_own_token(credentials)) co_return co_await by_own_token(credentials);
     if (has_authorization(credentials)) {
       HANSA_CO_TRY(std::optional<Login> login, co_await by_authorization(credentials));
+      if (is_from_other_source(login)) HANSA_CO_CHECK(co_await settings.names->claim(*login));
       if (login) co_return co_await admit_with_session(credentials, *std::move(login));
     }
     HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
     if (login) co_return admit(settings, credentials, *std::move(login));
     if (has_authorization(credentials)) co_return unauthenticated_error("no method accepts this authentication scheme");
     if (!admits_anonymous(settings, credentials.target) || must_be_asked_to_log_in(settings, credentials)) {
-      co_return unauthenticated_error("no credentials were sent");
+      co_return unauthenticated_error(no_credentials);
     }
     co_return admit(settings, credentials, {});
   }
@@ -68,8 +71,24 @@ class Chain::Methods {
   const OwnTokens tokens;
 
  private:
+  Result<Admission> without_logins(const Credentials& credentials) const {
+    if (!settings.logins_required || !settings.logins_required()) return admit(settings, credentials, {});
+    return make_error(ErrorCode::unavailable, Subject::request,
+                      "this node has no http.auth, but its cluster requires logins; give it the settings of the other "
+                      "members, or run hansa auth allow-anonymous");
+  }
+
+  // Sessions and keys check their owners themselves, and the name in a token server's token is only a label.
+  bool is_from_other_source(const std::optional<Login>& login) const {
+    const Method method = login && settings.names ? login->identity.method : Method::anonymous;
+    return method == Method::ldap || method == Method::certificate || method == Method::workload;
+  }
+
   io::Task<Result<Admission>> by_own_token(const Credentials& credentials) {
-    HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*bearer_token_of(credentials)));
+    HANSA_CO_TRY(TokenLogin token, co_await tokens.check(*bearer_token_of(credentials), credentials.client));
+    if (token.login.identity.method == Method::ldap && settings.names) {
+      HANSA_CO_CHECK(co_await settings.names->claim(token.login));
+    }
     if (!token.login.identity.anonymous()) co_return admit(settings, credentials, std::move(token.login), token.scope);
     // An anonymous token shows only that the client has been asked to log in. It neither grants nor limits anything.
     HANSA_CO_TRY(std::optional<Login> login, co_await by_cookie_or_certificate(credentials));
@@ -96,7 +115,9 @@ class Chain::Methods {
       if (!verdict || *verdict) co_return verdict;
     }
     if (!settings.certificates || !credentials.certificate) co_return std::nullopt;
-    co_return co_await settings.certificates->authenticate(credentials);
+    HANSA_CO_TRY(std::optional<Login> login, co_await settings.certificates->authenticate(credentials));
+    if (is_from_other_source(login)) HANSA_CO_CHECK(co_await settings.names->claim(*login));
+    co_return login;
   }
 
   // The web interface sends a password once, to /v2/, and its cookie from then on. A browser that has cached a password
@@ -127,7 +148,8 @@ void Chain::replace(AuthSettings settings) {
   const auto previous = current();
   if (settings.users) {
     htpasswd = std::make_shared<HtpasswdVerifier>(*settings.users, key_, clock_.wall(),
-                                                  previous ? previous->htpasswd.get() : nullptr);
+                                                  previous ? previous->htpasswd.get() : nullptr,
+                                                  settings.directory_has_local_names);
   }
   auto next = std::make_shared<Methods>(*this, std::move(settings), std::move(htpasswd));
   const MutexLock lock(mutex_);
@@ -143,19 +165,31 @@ io::Task<Result<Admission>> Chain::authenticate(const Credentials& credentials) 
   const auto methods = current();
   Result<Admission> admission = co_await methods->authenticate(credentials);
   if (admission || admission.error().code != ErrorCode::unauthenticated) co_return admission;
+  if (has_authorization(credentials) || admission.error().message != no_credentials) {
+    log_.info("refused credentials", {{"client", credentials.address},
+                                      {"user", loggable_user(credentials, *this)},
+                                      {"reason", admission.error().message}});
+  }
   if (!has_authorization(credentials)) co_return unauthenticated_error("authentication required");
-  log_.info("refused credentials", {{"client", credentials.address},
-                                    {"user", loggable_user(credentials, *this)},
-                                    {"reason", admission.error().message}});
   // Hansa's own tokens cannot be guessed, and expire in the normal course of a long transfer.
   if (methods->settings.fail_delay > io::Duration::zero() && !has_own_token(credentials)) {
     HANSA_CO_CHECK(co_await io::sleep_for(methods->settings.fail_delay));
+  }
+  const AuthSettings& settings = methods->settings;
+  if (settings.anonymous_fallback && credentials.target.kind == Target::Kind::pull_token &&
+      admits_anonymous(settings, credentials.target)) {
+    co_return admit(settings, credentials, {});
   }
   co_return unauthenticated_error("the credentials are wrong or no longer valid");
 }
 
 bool Chain::enabled() const {
   return current()->settings.has_methods();
+}
+
+bool Chain::refuses_all() const {
+  const auto methods = current();
+  return !methods->settings.has_methods() && methods->settings.logins_required && methods->settings.logins_required();
 }
 
 std::string Chain::challenge(const Credentials& credentials, Refusal refusal) const {
@@ -170,6 +204,16 @@ io::Task<Result<IssuedToken>> Chain::issue_token(const Admission& caller, std::v
 std::vector<std::string> Chain::configured_groups(const std::string& user) const {
   const auto policy = current()->settings.policy;
   return policy ? policy->groups_of(user) : std::vector<std::string>();
+}
+
+io::WallTime Chain::reassigned_at(const std::string& user) const {
+  const auto htpasswd = current()->htpasswd;
+  return htpasswd ? htpasswd->reassigned_at(user) : io::WallTime();
+}
+
+bool Chain::is_listed_in_policy(const std::string& user) const {
+  const auto policy = current()->settings.policy;
+  return policy && policy->lists_user(user);
 }
 
 std::optional<std::string> Chain::password_fingerprint(const std::string& user) const {

@@ -30,11 +30,15 @@ class Chain final : public Authenticator, public UserDirectory {
 
   io::Task<Result<Admission>> authenticate(const Credentials& credentials) override;
   bool enabled() const override;
+  // Returns true if there is no method although AuthSettings::logins_required demands one.
+  bool refuses_all() const;
   std::string challenge(const Credentials& credentials, Refusal refusal) const override;
   io::Task<Result<IssuedToken>> issue_token(const Admission& caller, std::vector<std::string> scopes) override;
 
   std::vector<std::string> configured_groups(const std::string& user) const override;
   std::optional<std::string> password_fingerprint(const std::string& user) const override;
+  io::WallTime reassigned_at(const std::string& user) const override;
+  bool is_listed_in_policy(const std::string& user) const override;
 
  private:
   class Methods;  // One version of the settings, and the methods that were built from it.

@@ -15,7 +15,7 @@ namespace hansa::auth {
 
 // What a request asks for. It selects the scope of a challenge, and a token must cover it.
 struct Target {
-  enum class Kind : std::uint8_t { other, ping, catalog, metrics, repository };
+  enum class Kind : std::uint8_t { other, ping, catalog, metrics, repository, pull_token };
   Kind kind = Kind::other;
   std::string repository = {};   // A valid name if `kind` is repository, otherwise empty.
   Action action = Action::read;  // For a repository: read, create (for every push) or remove.

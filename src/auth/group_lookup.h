@@ -1,4 +1,4 @@
-// Asks a directory about a user without a password, so that API keys follow the account of their owner.
+// Asks a directory about a user without a password, so that sessions and API keys follow the account of their owner.
 #pragma once
 
 #include <optional>
@@ -10,13 +10,20 @@
 
 namespace hansa::auth {
 
-// Thread-safe. Implementations bound their own waits and cache nothing.
+struct DirectoryEntry {
+  std::string subject;  // See Login::subject.
+  std::vector<std::string> groups;
+};
+
+// Thread-safe. Implementations bound their own waits and cache nothing. Both methods fail with unavailable if the
+// directory gives no definite answer.
 class GroupLookup {
  public:
   virtual ~GroupLookup() = default;
-  // Returns the user's groups, or nullopt if the directory has no such user. Fails with unavailable if the directory
-  // cannot be asked.
-  virtual io::Task<Result<std::optional<std::vector<std::string>>>> groups_of(std::string user) = 0;
+  // Returns nullopt if the directory has no active user of that name.
+  virtual io::Task<Result<std::optional<DirectoryEntry>>> find(std::string user) = 0;
+  // Returns true if any entry has the name, also one that may not log in.
+  virtual io::Task<Result<bool>> has_entry(std::string user) = 0;
 };
 
 }  // namespace hansa::auth

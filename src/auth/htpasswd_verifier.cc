@@ -10,14 +10,26 @@
 
 namespace hansa::auth {
 
-HtpasswdVerifier::HtpasswdVerifier(Htpasswd file, std::string key, io::WallTime now, const HtpasswdVerifier* previous)
-    : file_(std::move(file)), key_(std::move(key)) {
+HtpasswdVerifier::HtpasswdVerifier(Htpasswd file, std::string key, io::WallTime now, const HtpasswdVerifier* previous,
+                                   bool shares_names)
+    : file_(std::move(file)), key_(std::move(key)), shares_names_(shares_names) {
+  if (previous != nullptr && previous->removed_.size() < max_removed_users) removed_ = previous->removed_;
   constexpr std::size_t fingerprint_size = 9;  // In bytes. Guesses cannot be tested against it without the salt.
   for (const auto& [user, hash] : file_.hashes()) {
     Entry entry{.fingerprint = crypto::base64url_encode(crypto::sha256(hash).substr(0, fingerprint_size)),
                 .since = now};
-    if (previous != nullptr && previous->fingerprint(user) == entry.fingerprint) entry = previous->entries_.at(user);
+    if (const auto removed = removed_.extract(user)) {
+      // The same line returns after a mistake, or after a reload that saw the file half written.
+      entry.reassigned = removed.mapped().fingerprint == entry.fingerprint ? removed.mapped().reassigned : now;
+    } else if (previous != nullptr) {
+      entry.reassigned = previous->reassigned_at(user);
+      if (previous->fingerprint(user) == entry.fingerprint) entry = previous->entries_.at(user);
+    }
     entries_.emplace(user, std::move(entry));
+  }
+  if (previous == nullptr) return;
+  for (const auto& [user, entry] : previous->entries_) {
+    if (!entries_.contains(user)) removed_.emplace(user, entry);
   }
 }
 
@@ -28,7 +40,10 @@ io::Task<Verdict> HtpasswdVerifier::verify(const UserPassword& sent) {
     salt = salt << 8U | static_cast<unsigned char>(c);
   }
   auto hash = [this, &sent, salt] { return file_.verify(sent.user, sent.password, salt); };
-  if (!co_await io::blocking(io::Pool::auth, std::move(hash))) co_return std::nullopt;
+  if (!co_await io::blocking(io::Pool::auth, std::move(hash))) {
+    if (shares_names_ || !entries_.contains(sent.user)) co_return std::nullopt;
+    co_return unauthenticated_error("the password is not that of the htpasswd file");
+  }
   co_return Login{.identity = {.user = sent.user, .groups = {}, .method = Method::htpasswd},
                   .password_fingerprint = entries_.at(sent.user).fingerprint};
 }
@@ -36,6 +51,11 @@ io::Task<Verdict> HtpasswdVerifier::verify(const UserPassword& sent) {
 std::optional<std::string> HtpasswdVerifier::fingerprint(const std::string& user) const {
   const auto found = entries_.find(user);
   return found == entries_.end() ? std::nullopt : std::optional(found->second.fingerprint);
+}
+
+io::WallTime HtpasswdVerifier::reassigned_at(const std::string& user) const {
+  const auto found = entries_.find(user);
+  return found == entries_.end() ? io::WallTime() : found->second.reassigned;
 }
 
 bool HtpasswdVerifier::still_holds(const std::string& user, const std::string& fingerprint, io::WallTime time) const {

@@ -40,6 +40,9 @@ struct Login {
   std::string password_fingerprint = {};  // For htpasswd, the entry that matched (UserDirectory::password_fingerprint).
   bool metrics_in_scope = false;          // For Rights::narrowed, whether the scopes include the metrics.
   std::optional<PassedBarrier> barrier = std::nullopt;  // Only for a login that is not cached. See Access::barrier().
+  // For LDAP, the id of the entry, which no later entry of the same name has.
+  std::string subject = {};
+  std::string origin = {};  // For a session or an API key, the source of its owner (accounts/records.h).
 };
 
 // A login; or nullopt if the credentials are not of this kind, so that the next method is asked; or an error.
@@ -72,8 +75,8 @@ struct CheckLimits {
 class PasswordVerifier {
  public:
   virtual ~PasswordVerifier() = default;
-  // Returns nullopt for an unknown user or a wrong password, so that the next verifier is asked. With limits(), the
-  // task is never cancelled, because other requests may share its result. `sent` outlives the task.
+  // Returns nullopt if the next verifier is to be asked. With limits(), the task is never cancelled, because other
+  // requests may share its result. `sent` outlives the task.
   virtual io::Task<Verdict> verify(const UserPassword& sent) = 0;
   // Returns nullopt if every request must reach verify(), so that a revocation holds at once.
   virtual std::optional<CheckLimits> limits() const = 0;
@@ -92,6 +95,14 @@ class CredentialResolver {
   virtual io::Task<Verdict> resolve(const Identity& named) = 0;
 };
 
+// Keeps a name with one person, although several sources can vouch for it (docs/design/accounts.md).
+class NameRegistry {
+ public:
+  virtual ~NameRegistry() = default;
+  // Fails with unauthenticated if the name belongs to another source or subject. `login` outlives the task.
+  virtual io::Task<Result<void>> claim(const Login& login) = 0;
+};
+
 // What the configuration that is in force says about a user. Thread-safe.
 class UserDirectory {
  public:
@@ -101,6 +112,10 @@ class UserDirectory {
   // Returns a short value that changes whenever the user's htpasswd entry does, or nullopt if there is no entry. It
   // reveals nothing about the password. Nodes whose files were hashed separately have different values.
   virtual std::optional<std::string> password_fingerprint(const std::string& user) const = 0;
+  // Returns when this process last saw the name return to the htpasswd file with another password, or the epoch.
+  virtual io::WallTime reassigned_at(const std::string& user) const = 0;
+  // Returns true if accessControl lists the name as a user.
+  virtual bool is_listed_in_policy(const std::string& user) const = 0;
 };
 
 }  // namespace hansa::auth

@@ -22,6 +22,7 @@ Result<TokenClaims> OwnTokens::claims_for(const Admission& caller) const {
     return unauthenticated_error("the password was changed while it was being checked");
   }
   claims.identity = {.user = identity.user, .groups = {}, .method = identity.method, .credential = identity.credential};
+  if (identity.method == Method::ldap) claims.identity.credential = caller.login.subject;
   if (identity.method == Method::ldap && settings_.policy) {
     // A user may be in hundreds of groups, which would not fit.
     std::ranges::copy_if(identity.groups, std::back_inserter(claims.identity.groups),
@@ -45,9 +46,10 @@ io::Task<Result<IssuedToken>> OwnTokens::issue(const Admission& caller, const st
   co_return IssuedToken{.token = std::move(token), .expires_in = token_lifetime};
 }
 
-io::Task<Result<TokenLogin>> OwnTokens::check(std::string_view token) const {
+io::Task<Result<TokenLogin>> OwnTokens::check(std::string_view token, std::string client) const {
   HANSA_CO_TRY(std::string key_id, key_id_of_token(token));
-  HANSA_CO_TRY(const std::optional<SigningKey> key, co_await settings_.signing_keys->find(std::move(key_id)));
+  HANSA_CO_TRY(const std::optional<SigningKey> key,
+               co_await settings_.signing_keys->find(std::move(key_id), std::move(client)));
   if (!key) co_return unauthenticated_error("the token's signing key is unknown or has been retired");
   HANSA_CO_TRY(const TokenClaims claims, verify_token(token, *key, clock_.wall()));
   HANSA_CO_TRY(std::optional<Login> login, co_await resolve(claims));
@@ -67,7 +69,9 @@ io::Task<Verdict> OwnTokens::resolve(const TokenClaims& claims) const {
       (htpasswd_ == nullptr || !htpasswd_->still_holds(named.user, claims.password_fingerprint, claims.issued))) {
     co_return std::nullopt;
   }
-  co_return Login{.identity = named};
+  Login login{.identity = named};
+  if (named.method == Method::ldap) login.subject = std::exchange(login.identity.credential, {});
+  co_return login;
 }
 
 }  // namespace hansa::auth

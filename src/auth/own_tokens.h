@@ -2,7 +2,7 @@
 // only if /v2/ returns 401, and then pull anonymously only if the registry offers tokens.
 //
 // A token names the htpasswd entry, session or API key that requested it, and ends with it. A token of an LDAP user
-// holds until it expires.
+// names the entry, and holds until it expires or another entry logs in under the name.
 #pragma once
 
 #include <memory>
@@ -34,7 +34,7 @@ class OwnTokens {
   // See Authenticator::issue_token().
   io::Task<Result<IssuedToken>> issue(const Admission& caller, const std::vector<std::string>& scopes) const;
   // Fails with unauthenticated, or with the error of the keys or the resolver.
-  io::Task<Result<TokenLogin>> check(std::string_view token) const;
+  io::Task<Result<TokenLogin>> check(std::string_view token, std::string client) const;
 
  private:
   Result<TokenClaims> claims_for(const Admission& caller) const;

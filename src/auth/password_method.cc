@@ -1,6 +1,5 @@
 #include "auth/password_method.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "crypto/mac.h"
@@ -31,14 +30,10 @@ io::Task<Verdict> PasswordMethod::authenticate(const Credentials& credentials) {
     auto login = step.cache ? step.cache->find(cache_key, clock_.monotonic()) : std::nullopt;
     if (login) co_return login;
   }
+  sent.client = credentials.client;
   const Attempt attempt{.sent = std::move(sent), .cache_key = std::move(cache_key), .credentials = credentials};
   Verdict verdict = co_await ask_verifiers(attempt);
-  if (verdict && !*verdict) {
-    const auto owns = [&attempt](const Step& step) { return step.verifier->owns(attempt.sent); };
-    verdict = unauthenticated_error(std::ranges::any_of(steps_, owns)
-                                        ? "the API key is unknown, revoked or expired, or is not this user's"
-                                        : "wrong user or password");
-  }
+  if (verdict && !*verdict) verdict = unauthenticated_error("no source of users has this name and password");
   // An earlier verifier may have refused the password before a later one failed, so every failure may be a guess.
   if (!verdict) {
     audit_.record({.action = "login_failed",

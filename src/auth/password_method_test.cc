@@ -66,6 +66,30 @@ TEST_F(PasswordTest, KeysAndPasswordsReachOnlyTheirOwnVerifiersAndKeysAreNotCach
   EXPECT_EQ(keys->calls, 2);
 }
 
+TEST_F(PasswordTest, TheDirectoryIsNotAskedAboutALocalNameUnlessBothAreLinked) {
+  EXPECT_EQ(ask(basic("alice:right")), "unauthenticated");
+  EXPECT_EQ(directory->calls, 0);
+  settings.directory_has_local_names = true;
+  apply();
+  EXPECT_EQ(ask(basic("alice:right")), "ldap:alice");
+}
+
+TEST_F(PasswordTest, ANameIsReassignedOnlyIfItLeavesTheFileAndReturnsWithAnotherLine) {
+  std::string other(alice_entry);
+  other[other.size() - 2] = 'a';
+  const auto load = [this](std::string_view file) {
+    settings.users = Htpasswd::parse(file);
+    apply();
+    return chain.reassigned_at("alice") != io::WallTime();
+  };
+  EXPECT_FALSE(load(other));
+  EXPECT_FALSE(load(""));
+  EXPECT_FALSE(load(other));
+  EXPECT_FALSE(load(""));
+  EXPECT_TRUE(load(alice_entry));
+  EXPECT_TRUE(load(other));
+}
+
 TEST_F(PasswordTest, DeadDirectoryAffectsOnlyItsOwnUsers) {
   directory->down = true;
   directory->delay = std::chrono::seconds(5);
@@ -85,6 +109,7 @@ TEST_F(PasswordTest, WrongPasswordIsAuditedWhileALaterVerifierIsDown) {
     int lines = 0;
   } audit;
   directory->down = true;
+  settings.directory_has_local_names = true;
   Chain audited(clock, random, log, Audit(&audit), settings);
   const Credentials guess = basic("alice:wrong");
   EXPECT_EQ(outcome_of(sim::run(world, executor, audited.authenticate(guess))), "unavailable");

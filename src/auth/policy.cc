@@ -218,6 +218,11 @@ ReadSet ConfiguredPolicy::read_set_if(const Identity& caller, const ConditionTes
   return {false, patterns_hash_ + " " + decisions + (named ? " " + caller.user : "")};
 }
 
+bool ConfiguredPolicy::lists_user(const std::string& user) const {
+  return lists(options_.metrics_users, user) || !groups_of(user).empty() ||
+         any_grant(options_, [&user](const Grant& grant) { return lists(grant.users, user); });
+}
+
 bool ConfiguredPolicy::uses_group(std::string_view group) const {
   return has_conditions_ || any_grant(options_, [group](const Grant& grant) { return lists_group(grant, group); });
 }

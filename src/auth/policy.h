@@ -100,6 +100,8 @@ class ConfiguredPolicy final : public AccessPolicy {
   ReadSet read_set_if(const Identity& caller, const ConditionTest& holds) const;
   // Returns true if adminPolicy names the caller or one of its groups, whatever its conditions say.
   bool lists_admin(const Identity& caller) const;
+  // Returns true if a grant, a group or the readers of the metrics list the name.
+  bool lists_user(const std::string& user) const;
   // Returns false if membership in `group` cannot change any decision.
   bool uses_group(std::string_view group) const;
 

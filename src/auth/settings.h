@@ -1,6 +1,7 @@
 // Everything that decides how requests are authenticated. A reload replaces it as a whole.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,6 +34,11 @@ struct AuthSettings {
   std::shared_ptr<GroupLookup> directory;                    // Set if and only if LDAP is configured.
   std::shared_ptr<SessionMethod> sessions;                   // May be null.
   std::shared_ptr<AuthMethod> certificates;                  // May be null.
+  std::shared_ptr<NameRegistry> names;                       // May be null.
+  bool directory_has_local_names = false;  // A password that the htpasswd file refuses goes on to the verifiers.
+  bool anonymous_fallback = false;         // See the key http.auth.anonymousFallback.
+  // Asked if there is no method. If it returns true, no request is admitted. May be null.
+  std::function<bool()> logins_required;
 
   std::shared_ptr<SigningKeys> signing_keys;     // If null, Hansa's own tokens are valid only in this process.
   std::shared_ptr<CredentialResolver> resolver;  // If null, tokens that name a session or an API key are refused.

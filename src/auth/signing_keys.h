@@ -23,8 +23,8 @@ class SigningKeys {
   virtual ~SigningKeys() = default;
   // Returns the key for new signatures.
   virtual io::Task<Result<SigningKey>> current() = 0;
-  // Returns nullopt for a key that is unknown or has been retired. The client chooses `id`.
-  virtual io::Task<Result<std::optional<SigningKey>>> find(std::string id) = 0;
+  // Returns nullopt for a key that is unknown or has been retired. `client` has chosen `id`, and counts for limits.
+  virtual io::Task<Result<std::optional<SigningKey>>> find(std::string id, std::string client) = 0;
 };
 
 // One key that never rotates.
@@ -32,7 +32,7 @@ class FixedSigningKey final : public SigningKeys {
  public:
   explicit FixedSigningKey(SigningKey key) : key_(std::move(key)) {}
   io::Task<Result<SigningKey>> current() override { co_return key_; }
-  io::Task<Result<std::optional<SigningKey>>> find(std::string id) override {
+  io::Task<Result<std::optional<SigningKey>>> find(std::string id, std::string /*client*/) override {
     co_return id == key_.id ? std::optional(key_) : std::nullopt;
   }
 

@@ -9,6 +9,7 @@
 
 #include "auth/audit.h"
 #include "auth/basic.h"
+#include "base/mutant.h"
 #include "crypto/base64.h"
 #include "crypto/mac.h"
 
@@ -108,7 +109,7 @@ Result<TokenClaims> verify_token(std::string_view token, const SigningKey& key, 
   const auto is_signed_with = [&](const std::string& secret) {
     return crypto::equal_in_constant_time(token.substr(signed_part.size() + 1), token_signature(signed_part, secret));
   };
-  if (!key.secret.verify(is_signed_with)) {
+  if (!key.secret.verify(is_signed_with) && !mutant(Mutant::own_signature_unchecked)) {
     return unauthenticated_error("the token was not issued by this registry");
   }
   return parse_claims(signed_part.substr(token_prefix.size() + key_id.size() + 1), now);

@@ -24,7 +24,7 @@ Result<RestoredRecord> with_rank(Result<Record> record, std::uint64_t revision, 
 Result<RestoredRecord> without_sessions(const RecordEntry& record) {
   if (record.key.starts_with("account/user/")) {
     HANSA_TRY(auto user, accounts::decode<accounts::UserRecord>(record.value));
-    if (user.api_keys.empty()) return RestoredRecord{};
+    if (user.api_keys.empty() && user.bindings.empty()) return RestoredRecord{};
     user.sessions.clear();
     return RestoredRecord{.value = accounts::encode(user)};
   }

@@ -129,6 +129,19 @@ HANSA_MUTANT(replica_dropped_early, "sim --placement", 1000,
 HANSA_MUTANT(watermark_of_old_layout, "sim --placement", 1000,
              "P1: A watermark that was published for an earlier layout counts for the newest one, so it claims blobs "
              "that its member never fetched.")
+HANSA_MUTANT(signature_unchecked, "jose_test --gtest_filter=Signature.*", 1000,
+             "A token is accepted if it names a known key, whatever its signature is.")
+HANSA_MUTANT(own_signature_unchecked, "auth_test --gtest_filter=TokenFormat.*", 1000,
+             "One of Hansa's own tokens is accepted whatever its signature is.")
+HANSA_MUTANT(audience_unchecked, "jose_test --gtest_filter=Claims.*", 1000,
+             "A token that was issued for another service is accepted.")
+HANSA_MUTANT(expiry_unchecked, "jose_test --gtest_filter=Claims.*", 1000, "An expired token is accepted.")
+HANSA_MUTANT(scope_unchecked, "auth_test --gtest_filter=OwnTokenTest.*", 1000,
+             "A token or an API key with scopes has all rights of its user.")
+HANSA_MUTANT(owner_unchecked, "api_accounts_test --gtest_filter=KeyOwners.*", 1000,
+             "A session or an API key works although the directory has given its owner's name to another entry.")
+HANSA_MUTANT(address_unchecked, "http_curl_test --gtest_filter=*ForbiddenAddress*", 1000,
+             "A request goes to an internal address that another server has named.")
 HANSA_MUTANT(nemesis_control, "nemesis control", 1000,
              "Commits compare neither the conflict keys between pushes and deletes nor the tag that they write. The "
              "cluster loses updates and parts of images, and the nemesis checkers must report that.")

@@ -60,9 +60,11 @@ TEST(Grants, ApplyToExactNamesAndActions) {
                                  {{"type", "plugin"}, {"name", "d"}, {"actions", {"pull"}}}});
   EXPECT_EQ(rights(grants.policy, "a"), "rd");
   EXPECT_EQ(rights(grants.policy, "b"), "cu");
-  for (const char* name : {"a/x", "c", "d"}) EXPECT_EQ(rights(grants.policy, name), "") << name;
+  EXPECT_EQ(rights(grants.policy, "c"), "rcud");
+  for (const char* name : {"a/x", "d"}) EXPECT_EQ(rights(grants.policy, name), "") << name;
   EXPECT_FALSE(grants.catalog_policy->allows_catalog({}));
-  EXPECT_EQ(grants.policy->read_set_key({}), granted({entry("a", {"pull"})}).policy->read_set_key({}));
+  EXPECT_EQ(grants.policy->read_set_key({}),
+            granted({entry("a", {"pull"}), entry("c", {"pull"})}).policy->read_set_key({}));
   EXPECT_NE(grants.policy->read_set_key({}), granted({entry("b", {"pull"})}).policy->read_set_key({}));
   for (const char* claims : {R"({"access":"all"})", R"({"access":[{"type":"repository","actions":["pull"]}]})",
                              R"({"access":[{"name":"a","actions":["pull"],"exp":"soon"}]})"}) {

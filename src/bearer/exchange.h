@@ -54,7 +54,7 @@ struct ExchangePlan {
   };
   Step step = Step::refuse;
   auth::UserPassword credential = {};  // The password is the token, for check_workload_token.
-  bool forward_if_refused = false;
+  bool forward_if_refused = false;     // Unless the directory has an entry of that name.
 };
 
 ExchangePlan plan_exchange(const ExchangeRequest& request, const ExchangeRules& rules);

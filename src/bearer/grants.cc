@@ -70,9 +70,9 @@ void add_entry(const nlohmann::json& entry, Granted& granted) {
   const std::string name = cloud::json_text(entry, "name");
   const bool repository = type == "repository" && oci::RepositoryName::parse(name);
   for (const nlohmann::json& action : cloud::json_member(entry, "actions")) {
-    if (repository && action == "pull") granted.pull.insert(name);
-    if (repository && action == "push") granted.push.insert(name);
-    if (repository && action == "delete") granted.remove.insert(name);
+    if (repository && (action == "pull" || action == "*")) granted.pull.insert(name);
+    if (repository && (action == "push" || action == "*")) granted.push.insert(name);
+    if (repository && (action == "delete" || action == "*")) granted.remove.insert(name);
     if (type == "registry" && name == "catalog" && action == "*") granted.catalog = true;
     if (type == "repository" && name.empty() && action == "pull") granted.catalog = true;
   }

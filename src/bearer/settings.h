@@ -38,7 +38,8 @@ struct WorkloadSettings {
   std::string ca_text = {};
   std::string ca_file = {};
   bool check_token_issuer = true;
-  std::string token_file = {};  // See jose::IssuerOptions::token_file.
+  std::string token_file = {};                  // See jose::IssuerOptions::token_file.
+  std::vector<std::string> allowed_hosts = {};  // See cloud::OutgoingPolicy.
   bool operator==(const WorkloadSettings&) const = default;
 };
 

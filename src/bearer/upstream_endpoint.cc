@@ -21,11 +21,13 @@ cloud::Query with_fixed(cloud::Query sent, const cloud::Query& fixed) {
 
 }  // namespace
 
-io::Task<Result<cloud::Response>> UpstreamEndpoint::forward(const ExchangeRequest& request, io::HttpHeaders headers) {
-  return io::with_deadline(forward_timeout, send(request, std::move(headers)));
+io::Task<Result<cloud::Response>> UpstreamEndpoint::forward(const ExchangeRequest& request, io::HttpHeaders headers,
+                                                            std::string client) {
+  return io::with_deadline(forward_timeout, send(request, std::move(headers), std::move(client)));
 }
 
-io::Task<Result<cloud::Response>> UpstreamEndpoint::send(const ExchangeRequest& request, io::HttpHeaders headers) {
+io::Task<Result<cloud::Response>> UpstreamEndpoint::send(const ExchangeRequest& request, io::HttpHeaders headers,
+                                                         std::string client) {
   HANSA_CO_TRY(const cloud::Url realm, cloud::parse_url(settings_.realm));
   HANSA_CO_TRY(const cloud::Query configured, parse_form(realm.query.empty() ? "" : realm.query.substr(1)));
   const cloud::Query fixed = with_fixed(configured, {{"service", settings_.service}});
@@ -38,6 +40,7 @@ io::Task<Result<cloud::Response>> UpstreamEndpoint::send(const ExchangeRequest& 
     exchange.headers.emplace_back("Content-Type", "application/x-www-form-urlencoded");
     cloud::set_body(exchange, io::share_bytes(cloud::encode_query(with_fixed(*request.form, fixed))));
   }
+  HANSA_CO_TRY(const auto place, co_await places_.take(std::move(client), forward_timeout));
   HANSA_CO_TRY(const auto slot, co_await slots_.take(forward_timeout));
   HANSA_CO_TRY(cloud::Response response,
                co_await cloud::fetch(http_, std::move(exchange), max_forwarded_response_bytes));

@@ -11,12 +11,12 @@
 #include "bearer/settings.h"
 #include "cloud/exchange.h"
 #include "io/http_client.h"
-#include "io/semaphore.h"
+#include "io/per_client_semaphore.h"
 
 namespace hansa::bearer {
 
 inline constexpr io::Duration forward_timeout = std::chrono::milliseconds(4500);  // Includes the wait for a slot.
-inline constexpr std::size_t max_forwarded_requests = 256;                        // At the same time.
+inline constexpr std::size_t max_forwarded_requests = 256;  // At once. One client may use a quarter.
 inline constexpr std::size_t max_forwarded_response_bytes = 256 * KiB;
 
 class UpstreamEndpoint {
@@ -27,13 +27,15 @@ class UpstreamEndpoint {
   // Sends the Authorization field and the parameters, with the upstream's own name as "service", and `headers`. Returns
   // the response, whatever its status. A redirect is not followed, and its Location is made absolute. `request` must
   // outlive the task.
-  io::Task<Result<cloud::Response>> forward(const ExchangeRequest& request, io::HttpHeaders headers);
+  io::Task<Result<cloud::Response>> forward(const ExchangeRequest& request, io::HttpHeaders headers,
+                                            std::string client);
 
  private:
-  io::Task<Result<cloud::Response>> send(const ExchangeRequest& request, io::HttpHeaders headers);
+  io::Task<Result<cloud::Response>> send(const ExchangeRequest& request, io::HttpHeaders headers, std::string client);
 
   io::HttpClient& http_;
   const UpstreamSettings settings_;
+  io::PerClientSemaphore places_{"forwarded token requests of this client", max_forwarded_requests / 4};
   io::Semaphore slots_{"forwarded token requests", max_forwarded_requests};
 };
 

@@ -5,6 +5,8 @@ namespace hansa::bearer {
 jose::IssuerOptions issuer_options(const WorkloadSettings& settings) {
   jose::IssuerOptions options{.issuer = settings.issuer, .check_token_issuer = settings.check_token_issuer};
   options.token_file = settings.token_file;
+  options.allowed_hosts = settings.allowed_hosts;
+  options.allowed_hosts_key = "http.auth.bearer.oidc[].allowedHosts";
   options.tls.authorities = settings.ca_text;
   if (!settings.ca_file.empty()) options.tls.ca_files = {settings.ca_file};
   options.tls.system_authorities = settings.ca_text.empty() && settings.ca_file.empty();

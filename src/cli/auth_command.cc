@@ -74,7 +74,37 @@ Result<void> enable_suspended_keys(const std::string& root, const AuthArguments&
   return {};
 }
 
+Result<void> release_name(const std::string& root, const std::string& user) {
+  HANSA_TRY(nlohmann::json answer, ask_in_json(root, "auth", {{"verb", "release"}, {"user", user}}));
+  if (answer["released"].empty()) std::puts("the name was not bound; its sessions and API keys, if any, are revoked");
+  for (const nlohmann::json& origin : answer["released"]) {
+    std::printf("released the name from %s, and revoked its sessions and API keys\n", origin.dump().c_str());
+  }
+  return {};
+}
+
+Result<void> allow_anonymous(const std::string& root) {
+  HANSA_CHECK(ask_in_json(root, "auth", {{"verb", "allow-anonymous"}}));
+  std::puts(
+      "Members without http.auth now serve every client. If all members still have logins in an hour, or have\n"
+      "them again later, the cluster requires logins again.");
+  return {};
+}
+
+Result<void> print_routes(const std::string& root, bool as_json) {
+  HANSA_TRY(nlohmann::json answer, ask_in_json(root, "routes", nlohmann::json::object()));
+  if (as_json) {
+    std::puts(answer.dump().c_str());
+  } else {
+    print_table(answer["routes"], {{"METHOD", "method"}, {"PATH", "path"}, {"NEEDS", "needs"}});
+  }
+  return {};
+}
+
 Result<void> run_auth_verb(const std::string& root, const std::string& verb, const AuthArguments& arguments) {
+  if (verb == "release") return release_name(root, arguments.user);
+  if (verb == "allow-anonymous") return allow_anonymous(root);
+  if (verb == "routes") return print_routes(root, arguments.json);
   if (verb == "revoke") return revoke_credentials(root, arguments);
   if (verb == "enable") return enable_suspended_keys(root, arguments);
   if (verb == "signing-keys" || verb == "rotate") {
@@ -121,6 +151,13 @@ void add_auth_command(CLI::App& app, AuthArguments& arguments) {
   which->add_option("--user", arguments.user, "All API keys of this user")->check(not_empty);
   which->add_flag("--all")->description("The API keys of all users");
   which->require_option(1);
+  add("release", "Revoke all of a user's credentials, and let another person or source take the name")
+      ->add_option("--user", arguments.user, "The name")
+      ->check(not_empty)
+      ->required();
+  add("allow-anonymous", "Let members without http.auth serve in a cluster that has had logins");
+  add("routes", "List the server's routes and the permission that each needs")
+      ->add_flag("--json", arguments.json, "Print JSON");
   add("signing-keys", "List the keys that sign tokens")->add_flag("--json", arguments.json, "Print JSON");
   add("rotate", "Replace the key that signs tokens")
       ->add_flag("--revoke-old", arguments.revoke_old, "Invalidate all tokens that have been issued");

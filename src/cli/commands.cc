@@ -38,6 +38,7 @@
 #include "server/ldap_login.h"
 #include "server/logins.h"
 #include "server/openid_login.h"
+#include "server/signals.h"
 
 namespace hansa::cli {
 namespace {

@@ -57,6 +57,7 @@ Examples:
   hansa auth keys --user ann config.json
   hansa auth revoke --user ann config.json      End all sessions of ann and revoke all of her keys
   hansa auth enable --user ann config.json      Enable the keys of ann that a restore suspended
+  hansa auth release --user ann config.json     Give the name ann to the next person who logs in with it
   hansa auth rotate --revoke-old config.json    Invalidate all tokens)";
 
 inline constexpr const char* sync_help = R"(`run` exits with code 1 if a tag or a list failed. Ctrl-C cancels it.

@@ -1,5 +1,6 @@
 #include "config/auth.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include "config/bearer.h"
@@ -8,6 +9,7 @@
 #include "config/ldap.h"
 #include "config/openid.h"
 #include "config/reader.h"
+#include "config/section.h"
 
 namespace hansa::config {
 namespace {
@@ -28,7 +30,39 @@ std::string read_htpasswd_path(const Reader& in, Problems& problems) {
   return path;
 }
 
+io::Duration read_account_time(const Reader& in, const std::string& path, io::Duration least, Problems& problems) {
+  const io::Duration time = in.duration(path);
+  if (time >= least && time <= max_section_duration) return time;
+  problems.error(path, "must be from " + format_duration(least) + " to " + format_duration(max_section_duration));
+  return least;
+}
+
+std::vector<std::string> read_linked_sources(const Reader& in, const std::vector<std::string>& configured,
+                                             Problems& problems) {
+  const std::string path = "http.auth.linkedSources";
+  std::vector<std::string> linked = in.texts(path);
+  for (const std::string& source : linked) {
+    if (std::ranges::count(configured, source) > 0) continue;
+    std::string names;
+    for (const std::string& name : configured) names += (names.empty() ? "; those are " : ", ") + name;
+    problems.error(path, "names \"" + source + "\", which is not a configured source of users" + names);
+  }
+  if (linked.size() == 1) problems.warn(path, "has no effect with one source; name at least two, or remove it");
+  std::ranges::sort(linked);
+  return linked;
+}
+
 }  // namespace
+
+std::vector<std::string> user_sources_of(const Auth& auth, bool client_certificates) {
+  std::vector<std::string> sources;
+  if (!auth.htpasswd.empty()) sources.emplace_back("htpasswd");
+  if (auth.ldap) sources.emplace_back("ldap");
+  if (client_certificates) sources.emplace_back("certificate");
+  if (!auth.bearer.workloads.empty()) sources.emplace_back("workload");
+  for (const openid::ProviderSettings& provider : auth.openid.providers) sources.push_back("openid:" + provider.key);
+  return sources;
+}
 
 bool Auth::has_passwords() const {
   return !htpasswd.empty() || ldap || api_keys;
@@ -56,6 +90,10 @@ void Auth::adopt_reloadable(const Auth& fresh) {
   if (openid_routes) openid = fresh.openid;
   secure_session = fresh.secure_session;
   bearer = fresh.bearer;
+  max_key_lifetime = fresh.max_key_lifetime;
+  recheck_interval = fresh.recheck_interval;
+  linked_sources = fresh.linked_sources;
+  anonymous_fallback = fresh.anonymous_fallback;
 }
 
 Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
@@ -72,7 +110,11 @@ Auth read_auth(const Reader& in, const Http& http, Problems& problems) {
     problems.warn("http.auth.apikey", "no user can create a key; configure htpasswd, ldap or openid in http.auth");
   }
   out.mtls = read_certificate_settings(in, http.client_certificates(), problems);
-  out.bearer = read_bearer(in, out.has_passwords(), problems);  // Last, because it depends on the other methods.
+  out.bearer = read_bearer(in, out.has_passwords(), problems);  // It depends on the other methods.
+  out.max_key_lifetime = read_account_time(in, "http.auth.apikeyMaxLifetime", {}, problems);
+  out.recheck_interval = read_account_time(in, "http.auth.recheckInterval", std::chrono::seconds(1), problems);
+  out.linked_sources = read_linked_sources(in, user_sources_of(out, http.client_certificates()), problems);
+  out.anonymous_fallback = in.flag("http.auth.anonymousFallback");
   return out;
 }
 

@@ -27,6 +27,10 @@ struct Auth {
   bool api_keys = false;
   bool secure_session = false;  // Cookies are restricted to HTTPS even if the request does not appear to use it.
   bearer::Settings bearer;
+  io::Duration max_key_lifetime{};  // 0 is unlimited.
+  io::Duration recheck_interval = std::chrono::minutes(10);
+  std::vector<std::string> linked_sources;  // Sorted.
+  bool anonymous_fallback = false;
 
   // Returns true if clients can log in with a user name and a password or an API key.
   bool has_passwords() const;
@@ -39,6 +43,9 @@ struct Auth {
 
   bool operator==(const Auth&) const = default;
 };
+
+// Returns the names of the configured sources of users, as http.auth.linkedSources and accounts/records.h spell them.
+std::vector<std::string> user_sources_of(const Auth& auth, bool client_certificates);
 
 // `http` holds the other settings of the section http, except for the policy.
 Auth read_auth(const Reader& in, const Http& http, Problems& problems);

@@ -7,6 +7,7 @@
 
 #include "bearer/claim_mapper.h"
 #include "cloud/url_reference.h"
+#include "config/allowed_hosts.h"
 #include "config/section.h"
 #include "http/protocol/text.h"
 
@@ -43,7 +44,8 @@ bearer::WorkloadSettings read_workload(const Section& section) {
                                .ca_text = section.text("certificateAuthority"),
                                .ca_file = section.text("certificateAuthorityFile"),
                                .check_token_issuer = !section.flag("skipIssuerVerification").value_or(false),
-                               .token_file = section.text("tokenFile")};
+                               .token_file = section.text("tokenFile"),
+                               .allowed_hosts = read_allowed_hosts(section)};
   if (const auto url = cloud::parse_url(out.issuer); !url || !url->query.empty()) {
     section.error("issuer", "must be the URL that the tokens name in \"iss\", such as https://gitlab.com");
   } else if (!url->is_https() && !out.token_file.empty()) {

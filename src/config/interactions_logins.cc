@@ -76,11 +76,17 @@ void warn_about_access(const ValidFile& file) {
       access.object("groups").warn(group.name, "has no effect, because no policy names it in groups; remove it");
     }
   }
-  if (http.policy->admits_anonymous()) return;
-  access.warn_unused({"disableAnonymousCatalog"}, "without an anonymousPolicy for a repository; remove it");
+  const bool admits_anonymous = http.policy->admits_anonymous();
+  if (!admits_anonymous) {
+    access.warn_unused({"disableAnonymousCatalog"}, "without an anonymousPolicy for a repository; remove it");
+  }
   const Auth& logins = http.auth;
-  if (logins.bearer.has_token_server() && logins.bearer.workloads.empty() && !logins.has_passwords() &&
-      !http.client_certificates()) {
+  if (!logins.bearer.has_token_server()) return;
+  if (admits_anonymous || !user_sources_of(logins, http.client_certificates()).empty()) {
+    access.warn_unused(
+        {"repositories"},
+        "on the tokens of http.auth.bearer's token server, which carry their own rights; restrict them there");
+  } else {
     access.warn_unused({"repositories", "adminPolicy"},
                        "while http.auth.bearer has the only login, because the token server grants the rights; "
                        "remove it, or add another login");
@@ -102,6 +108,14 @@ void warn_about_logins(const ValidFile& file) {
   }
   if (http.auth.api_keys && file.in.has("http.auth.apikey") && !file.in.flag("http.auth.apikey")) {
     section.warn("apikey", "is false, but the providers of http.auth.openid always enable API keys; remove it");
+  }
+  if (!http.auth.api_keys) section.warn_unused({"apikeyMaxLifetime"}, "without API keys; set apikey, or remove this");
+  if (!http.auth.ldap && http.auth.openid.providers.empty()) {
+    section.warn_unused({"recheckInterval"}, "without ldap or openid; remove it");
+  }
+  if (!http.policy || !http.policy->admits_anonymous() || http.external_url.empty()) {
+    section.warn_unused({"anonymousFallback"},
+                        "without an anonymousPolicy and http.externalUrl; add them, or remove this");
   }
   if (http.auth.ldap) warn_about_directory(*http.auth.ldap, section.object("ldap"));
   warn_about_certificate_names(http.auth.mtls, section.object("mtls"));

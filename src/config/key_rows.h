@@ -14,12 +14,12 @@ using enum State;
 extern const std::array<Key, 49> storage_rows;  // Includes the top-level, log and scheduler keys.
 extern const std::array<Key, 87> driver_rows;   // storageDriver and cacheDriver.
 extern const std::array<Key, 52> cluster_rows;
-extern const std::array<Key, 111> http_rows;
+extern const std::array<Key, 118> http_rows;
 extern const std::array<Key, 41> extension_rows;
-extern const std::array<Key, 19> scan_rows;
+extern const std::array<Key, 20> scan_rows;
 extern const std::array<Key, 8> cache_rows;
-extern const std::array<Key, 51> sync_rows;
-extern const std::array<Key, 22> openid_rows;
+extern const std::array<Key, 52> sync_rows;
+extern const std::array<Key, 23> openid_rows;
 extern const std::array<Key, 14> policy_rows;
 
 }  // namespace hansa::config::rows

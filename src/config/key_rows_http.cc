@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 111> http_rows =
+const std::array<Key, 118> http_rows =
   {{
     {"http", object, built, "", "The HTTP listener and access to it"},
     {"http.address", text, built, "127.0.0.1", "Address to listen on; an empty string means all addresses"},
@@ -47,6 +47,14 @@ const std::array<Key, 111> http_rows =
     {"http.auth.htpasswd", object, reloaded, "", "Authentication with a password file"},
     {"http.auth.htpasswd.path", text, built, "", "Path of the htpasswd file; it is reloaded when it changes"},
     {"http.auth.apikey", boolean, built, "false", "Lets users create API keys and log in with them"},
+    {"http.auth.apikeyMaxLifetime", duration, reloaded, "0s",
+     "Time after its creation at which every API key expires; 0 means unlimited (not in zot)"},
+    {"http.auth.recheckInterval", duration, reloaded, "10m",
+     "Interval at which providers and directories are asked about the owners of keys and sessions (not in zot)"},
+    {"http.auth.linkedSources", texts, reloaded, "",
+     "Sources in which a name means the same person: htpasswd, ldap, certificate, workload, openid:KEY (not in zot)"},
+    {"http.auth.anonymousFallback", boolean, reloaded, "false",
+     "Answer a refused login with an anonymous token if the client only wants to pull; for mirrors (not in zot)"},
     {"http.auth.ldap", object, reloaded, "", "Authentication with LDAP"},
     {"http.auth.ldap.address", text, built, "", "Name or IP address of the LDAP server"},
     {"http.auth.ldap.port", integer, built, "0", "Port; 0 means 636 for LDAPS and 389 otherwise"},
@@ -57,6 +65,10 @@ const std::array<Key, 111> http_rows =
     {"http.auth.ldap.baseDN", text, built, "", "Entry below which users are searched"},
     {"http.auth.ldap.userAttribute", text, built, "", "Attribute with the user's name, such as uid"},
     {"http.auth.ldap.userGroupAttribute", text, built, "", "Attribute with the user's groups, such as memberOf"},
+    {"http.auth.ldap.groupBaseDN", text, built, "",
+     "Entry below which groups are searched by member, uniqueMember and memberUid (not in zot)"},
+    {"http.auth.ldap.nestedGroups", boolean, built, "false",
+     "Also count the groups below groupBaseDN that contain the user's groups (not in zot)"},
     {"http.auth.ldap.userFilter", text, built, "", "LDAP filter that a user's entry must also match"},
     {"http.auth.ldap.caCert", text, built, "", "File with the authorities to trust instead of the system's"},
     {"http.auth.ldap.credentialsFile", text, built, "", "File with bindDN and bindPassword for the search"},
@@ -95,6 +107,8 @@ const std::array<Key, 111> http_rows =
     {"http.auth.bearer.oidc.certificateAuthorityFile", text, built, "", "File with such certificates"},
     {"http.auth.bearer.oidc.tokenFile", text, built, "",
      "File with a bearer token for the issuer's discovery document and keys; it is read for each fetch (not in zot)"},
+    {"http.auth.bearer.oidc.allowedHosts", texts, built, "",
+     "host:port of internal servers that the issuer may name for its keys or in redirects (not in zot)"},
     {"http.auth.bearer.oidc.skipIssuerVerification", boolean, built, "false",
      "Accept any iss in tokens that the issuer's keys have signed; for tests"},
     {"http.auth.bearer.awsSecretsManager", object, built, "", "Secret with the token server's keys"},

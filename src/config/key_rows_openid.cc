@@ -3,7 +3,7 @@
 namespace hansa::config::rows {
 
 // clang-format off: one row per key
-const std::array<Key, 22> openid_rows =
+const std::array<Key, 23> openid_rows =
   {{
     {"http.auth.openid", object, reloaded, "", "Browser login by OpenID Connect or GitHub; also enables API keys"},
     {"http.auth.openid.callbackAllowOrigins", texts, built, "",
@@ -25,13 +25,17 @@ const std::array<Key, 22> openid_rows =
     {"http.auth.openid.providers.*.tokenurl", text, built, "", "Token endpoint of GitHub Enterprise"},
     {"http.auth.openid.providers.*.certificateAuthorityFile", text, built, "",
      "CA certificates (PEM) to trust for this provider, in addition to the system's"},
+    {"http.auth.openid.providers.*.allowedHosts", texts, built, "",
+     "host:port of internal servers that the provider may name as its endpoints or in redirects (not in zot)"},
     {"http.auth.openid.providers.*.scopes", texts, built, "",
      "Scopes to request; default: openid, profile and email, or user:email and read:org for GitHub"},
     {"http.auth.openid.providers.*.allowLocalUsers", boolean, built, "false",
      "Let a person log in under a name that the htpasswd file contains"},
     {"http.auth.openid.providers.*.claimMapping", object, built, "", "How claims become a user name and groups"},
-    {"http.auth.openid.providers.*.claimMapping.username", text, built, "email", "Claim with the user name"},
-    {"http.auth.openid.providers.*.claimMapping.groups", text, built, "groups", "Claim with the groups"},
+    {"http.auth.openid.providers.*.claimMapping.username", text, built, "email",
+     "Claim with the user name; a.b names a nested one"},
+    {"http.auth.openid.providers.*.claimMapping.groups", text, built, "groups",
+     "Claim with the groups; a.b names a nested one"},
     {"http.auth.openid.providers.*.claimMapping.usernamePrefix", text, built, "", "Text before each user name"},
     {"http.auth.openid.providers.*.claimMapping.groupsPrefix", text, built, "", "Text before each group name"},
     {"http.auth.openid.providers.*.claimMapping.allowUnverifiedEmail", boolean, built, "false",

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "config/allowed_hosts.h"
 #include "config/config.h"
 #include "config/section.h"
 #include "openid/return_url.h"
@@ -56,6 +57,7 @@ void read_github(const Section& in, openid::ProviderSettings& out) {
   warn_if_set(in, {"issuer", "discoveryurl", "keypath"}, "has no effect, because GitHub does not use OpenID Connect");
   warn_if_set(in.object("claimMapping"), {"username", "groups"},
               "has no effect; GitHub supplies the primary email address, organizations and teams");
+  in.warn_unused({"allowedHosts"}, "for GitHub, which names no other server; remove it");
   out.mapping.username = openid::email_claim;
 }
 
@@ -64,6 +66,7 @@ void read_oidc(const Section& in, openid::ProviderSettings& out) {
   if (out.issuer.empty()) in.error("issuer", "is missing; set it to the provider's issuer URL");
   out.discovery_url = read_provider_url(in, "discoveryurl");
   out.key_file = in.text("keypath");
+  out.allowed_hosts = read_allowed_hosts(in);
   if (out.scopes.empty()) out.scopes = {"profile", "email"};
   if (std::ranges::find(out.scopes, "openid") == out.scopes.end()) out.scopes.insert(out.scopes.begin(), "openid");
   warn_if_set(in, {"authurl", "tokenurl"}, "has no effect; the provider's discovery document names its endpoints");

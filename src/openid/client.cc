@@ -1,5 +1,7 @@
 #include "openid/client.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #include "cloud/json_fields.h"
@@ -14,6 +16,7 @@ namespace {
 
 constexpr std::chrono::seconds assertion_lifetime = std::chrono::minutes(5);
 constexpr std::size_t assertion_id_bytes = 16;
+constexpr std::uint64_t max_refresh_seconds = 10 * 366 * 86400;  // A longer lifetime is as good as none.
 
 // RFC 6749, section 2.3.1, escapes both parts before they are joined.
 std::string basic_authorization(const ProviderSettings& settings) {
@@ -54,6 +57,11 @@ Error provider_error(std::string_view source, const cloud::Response& response) {
 Client::Client(Ports ports, Registration registration, std::string redirect_uri)
     : ports_(ports), registration_(std::move(registration)), redirect_uri_(std::move(redirect_uri)) {}
 
+Client Client::through(io::HttpClient& http) const {
+  return {
+      {.http = http, .clock = ports_.clock, .random = ports_.random, .log = ports_.log}, registration_, redirect_uri_};
+}
+
 io::HttpTls Client::tls() const {
   io::HttpTls tls;
   if (!settings().ca_file.empty()) tls.ca_files.push_back(settings().ca_file);
@@ -79,14 +87,38 @@ io::Task<Result<Tokens>> Client::redeem(std::string token_url, std::string code,
   cloud::Query form = {{"grant_type", "authorization_code"}, {"code", code}, {"redirect_uri", redirect_uri_}};
   if (!code_verifier.empty()) form.emplace_back("code_verifier", code_verifier);
   HANSA_CO_TRY(const auto response, co_await post_authenticated(std::move(token_url), std::move(form)));
+  co_return read_tokens(response);
+}
+
+io::Task<Result<Refreshed>> Client::refresh(std::string token_url, std::string refresh_token) const {
+  cloud::Query form = {{"grant_type", "refresh_token"}, {"refresh_token", refresh_token}};
+  HANSA_CO_TRY(const auto response, co_await post_authenticated(std::move(token_url), std::move(form)));
+  const nlohmann::json body = cloud::parse_json(response.body);
+  // Any other error is about this client or the provider, and says nothing about the person.
+  if (response.status < 500 && cloud::json_text(body, "error") == "invalid_grant") {
+    co_return Refreshed{.reason = cloud::quote_provider(cloud::json_text(body, "error_description"))};
+  }
+  HANSA_CO_TRY(Tokens tokens, read_tokens(response));
+  if (tokens.refresh.token.empty()) tokens.refresh.token = std::move(refresh_token);
+  co_return Refreshed{.tokens = std::move(tokens)};
+}
+
+Result<Tokens> Client::read_tokens(const cloud::Response& response) const {
   const nlohmann::json body = cloud::parse_json(response.body);
   Tokens tokens{.access_token = cloud::json_text(body, "access_token"), .id_token = cloud::json_text(body, "id_token")};
   // GitHub reports a refusal with status 200.
   if (!cloud::is_success(response.status) || tokens.access_token.empty() ||
       !http::is_valid_field("Authorization", tokens.access_token)) {
-    co_return provider_error("the token endpoint", response);
+    return provider_error("the token endpoint", response);
   }
-  co_return tokens;
+  // The lifetime is an extension of Keycloak. The granted scopes are omitted if they are the requested ones.
+  const std::uint64_t seconds = http::parse_decimal(cloud::json_text(body, "refresh_expires_in")).value_or(0);
+  const bool offline = std::ranges::count(settings().scopes, "offline_access") > 0 &&
+                       (!body.contains("scope") || cloud::json_text(body, "scope").contains("offline_access"));
+  tokens.refresh = {.token = cloud::json_text(body, "refresh_token"),
+                    .lifetime = std::chrono::seconds(std::min(seconds, max_refresh_seconds)),
+                    .offline = offline};
+  return tokens;
 }
 
 io::Task<Result<cloud::Response>> Client::get(std::string url, std::string access_token) const {

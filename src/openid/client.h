@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "auth/provider_lookup.h"
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/result.h"
@@ -56,6 +57,12 @@ struct Registration {
 struct Tokens {
   std::string access_token;  // Can be written in a header field.
   std::string id_token;      // May be empty.
+  auth::RefreshToken refresh = {};
+};
+
+struct Refreshed {
+  std::optional<Tokens> tokens = {};  // Absent if the provider no longer accepts the refresh token.
+  std::string reason = {};            // Its description of that refusal.
 };
 
 // Appends parameters to an endpoint, which may already have a query (RFC 6749, section 3.1).
@@ -70,15 +77,20 @@ class Client {
 
   const ProviderSettings& settings() const { return registration_.settings; }
   io::HttpTls tls() const;
+  // Returns a copy that sends its requests through `http`, which must outlive it.
+  Client through(io::HttpClient& http) const;
 
   // Returns the parameters of the authorization request that all providers take.
   cloud::Query authorization_query(const LoginState& login, bool pkce) const;
   // Exchanges an authorization code for tokens. `code_verifier` is empty if the login does not use PKCE.
   io::Task<Result<Tokens>> redeem(std::string token_url, std::string code, std::string code_verifier) const;
+  // Exchanges a refresh token for new tokens (RFC 6749, section 6).
+  io::Task<Result<Refreshed>> refresh(std::string token_url, std::string refresh_token) const;
   // Requests JSON on behalf of a person, and returns the response whatever its status.
   io::Task<Result<cloud::Response>> get(std::string url, std::string access_token) const;
 
  private:
+  Result<Tokens> read_tokens(const cloud::Response& response) const;
   io::Task<Result<cloud::Response>> post_authenticated(std::string url, cloud::Query form) const;
   io::Task<Result<cloud::Response>> post(std::string url, cloud::Query form, io::HttpHeaders headers) const;
   io::Task<Result<cloud::Response>> send(io::HttpExchange request) const;

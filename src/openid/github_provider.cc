@@ -64,13 +64,32 @@ class GithubProvider final : public Provider {
   io::Task<Result<Profile>> identify(LoginState login, Grant grant) override {
     HANSA_CO_TRY(const Tokens tokens, co_await client_.redeem(token_url_, grant.code, login.code_verifier()));
     Profile profile;
+    HANSA_CO_TRY(profile.subject, co_await read_subject(tokens.access_token));
     for (const GithubList& list : github_lists) HANSA_CO_CHECK(co_await read_list(list, tokens.access_token, profile));
     co_return profile;
   }
 
   io::Task<Result<std::string>> end_session_url(std::string /*return_to*/) override { co_return std::string(); }
 
+  // OAuth apps of GitHub get no refresh token. Their access token would last, but it can do more than to identify.
+  io::Task<Result<auth::ProviderAnswer>> confirm(std::string /*refresh_token*/) override {
+    co_return make_error(ErrorCode::unsupported, "GitHub cannot be asked about a person who is not present");
+  }
+
+  io::Task<Result<Logout>> read_logout(std::string /*token*/) override {
+    co_return make_error(ErrorCode::unauthenticated, "GitHub sends no logout tokens");
+  }
+
  private:
+  io::Task<Result<std::string>> read_subject(const std::string& access_token) const {
+    const std::string site = github_api_url(token_url_);
+    HANSA_CO_TRY(const auto response, co_await client_.get(site + "/user", access_token));
+    if (is_rate_limited(response)) co_return make_error(ErrorCode::unavailable, site + " is rate-limited");
+    const std::string id = cloud::json_text(cloud::parse_json(response.body), "id");
+    if (!cloud::is_success(response.status) || id.empty()) co_return provider_error(site + "/user", response);
+    co_return subject_of(site, id);
+  }
+
   // Counts the pages itself, so that a Link header cannot lead the access token to another host.
   io::Task<Result<void>> read_list(const GithubList& list, const std::string& access_token, Profile& profile) const {
     const std::string url = github_api_url(token_url_) + std::string(list.path);

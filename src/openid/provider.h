@@ -25,6 +25,12 @@ struct Grant {
   std::optional<std::string> issuer = {};  // "iss" (RFC 9207).
 };
 
+// What a logout token names. One of the two may be empty.
+struct Logout {
+  std::string subject;  // See subject_of().
+  std::string session;
+};
+
 class Provider {
  public:
   virtual ~Provider() = default;
@@ -35,6 +41,10 @@ class Provider {
   // Returns the URL that ends the person's session at the provider and leads to `return_to`, or an empty string if
   // the provider has none (OpenID Connect RP-Initiated Logout 1.0).
   virtual io::Task<Result<std::string>> end_session_url(std::string return_to) = 0;
+  // Asks about the person of an earlier login. See auth::AskProvider.
+  virtual io::Task<Result<auth::ProviderAnswer>> confirm(std::string refresh_token) = 0;
+  // Checks a logout token (OpenID Connect Back-Channel Logout 1.0, section 2.6).
+  virtual io::Task<Result<Logout>> read_logout(std::string token) = 0;
 };
 
 // Returns a provider that speaks OpenID Connect. It fetches nothing before the first call.

@@ -14,7 +14,7 @@ enum class Failure : std::uint8_t {
   rejected,  // The provider's response failed a check.
   unverified_email,
   no_username,
-  name_taken,  // The name is that of a local user.
+  name_taken,  // The name is that of a local user, of another source or of another person.
   provider_unavailable,
   unavailable,  // The registry's metadata is unavailable.
 };

@@ -32,11 +32,9 @@ Failure failure_of_error_response(std::string_view error) {
 
 }  // namespace
 
-RelyingParty::RelyingParty(Ports ports, std::shared_ptr<auth::SigningKeys> keys, const auth::UserDirectory& users,
-                           PartyOptions options)
+RelyingParty::RelyingParty(Ports ports, std::shared_ptr<auth::SigningKeys> keys, PartyOptions options)
     : ports_(ports),
       keys_(std::move(keys)),
-      users_(users),
       base_url_(std::move(options.base_url)),
       origins_(std::move(options.callback_origins)) {
   if (auto own = canonical_origin(base_url_)) origins_.push_back(std::move(*own));
@@ -72,7 +70,7 @@ io::Task<std::expected<LoginState, Refusal>> RelyingParty::resume(const Callback
   if (callback.cookie.empty()) {
     co_return refuse(Failure::expired, "the browser sent no state cookie; a login must begin at " + base_url_);
   }
-  const auto key = co_await keys_->find(std::string(sealing_key_id(callback.cookie)));
+  const auto key = co_await keys_->find(std::string(sealing_key_id(callback.cookie)), callback.client);
   if (!key) co_return refuse(Failure::unavailable, key.error().message);
   auto login = *key ? unseal(callback.cookie, **key, ports_.clock.wall()) : std::nullopt;
   if (!login) co_return refuse(Failure::expired, "the state cookie is invalid or has expired");
@@ -90,16 +88,23 @@ io::Task<std::expected<User, Refusal>> RelyingParty::finish(const LoginState& lo
   }
   if (callback.grant.code.empty()) co_return refuse(Failure::rejected, "the callback has no code");
   Entry& entry = providers_.at(login.provider);
+  const auto place = co_await entry.places.take(callback.client, provider_timeout);
+  if (!place) co_return refuse_for_provider(place.error());
   const auto permit = co_await entry.callbacks.take(callback_queue_timeout);
   if (!permit) co_return refuse_for_provider(permit.error());
   const auto profile = co_await io::with_deadline(callback_timeout, entry.provider->identify(login, callback.grant));
   if (!profile) co_return refuse_for_provider(profile.error());
-  auto user = user_of(*profile, entry.settings.mapping);
-  if (user && !entry.settings.allow_local_users && users_.password_fingerprint(user->name)) {
-    co_return refuse(Failure::name_taken,
-                     "the password file has this user; if both are the same person, set allowLocalUsers", user->name);
-  }
-  co_return user;
+  co_return user_of(*profile, entry.settings.mapping);
+}
+
+io::Task<Result<auth::ProviderAnswer>> RelyingParty::confirm(std::string provider, std::string refresh_token) {
+  if (!has_provider(provider)) co_return make_error(ErrorCode::unavailable, "the provider is not configured");
+  co_return co_await providers_.at(provider).provider->confirm(std::move(refresh_token));
+}
+
+io::Task<Result<Logout>> RelyingParty::read_logout(std::string provider, std::string token) {
+  if (!has_provider(provider)) co_return make_error(ErrorCode::unauthenticated, "the provider is not configured");
+  co_return co_await providers_.at(provider).provider->read_logout(std::move(token));
 }
 
 io::Task<std::string> RelyingParty::end_session_url(std::string provider) {

@@ -15,9 +15,8 @@
 #include <string_view>
 #include <vector>
 
-#include "auth/method.h"
 #include "auth/signing_keys.h"
-#include "io/semaphore.h"
+#include "io/per_client_semaphore.h"
 #include "io/task.h"
 #include "openid/client.h"
 #include "openid/login_state.h"
@@ -28,9 +27,11 @@
 namespace hansa::openid {
 
 inline constexpr std::string_view callback_path = "/zot/auth/callback";  // Followed by '/' and the provider's key.
+inline constexpr std::string_view logout_path = "/zot/auth/backchannel-logout";  // Likewise.
 inline constexpr std::string_view login_page_path = "/login";
 
-// Anyone can make a node ask a provider about a code, so a node limits these requests for each provider.
+// Anyone can make a node ask a provider about a code, so a node limits these requests for each provider. One
+// client may use a quarter.
 inline constexpr std::size_t max_concurrent_callbacks = 64;
 inline constexpr io::Duration callback_queue_timeout = std::chrono::milliseconds(500);
 inline constexpr io::Duration callback_timeout = std::chrono::seconds(30);  // For all requests of one login.
@@ -54,14 +55,13 @@ struct Callback {
   std::string cookie;
   std::string state;
   Grant grant;
-  std::string error = {};  // The provider's error code and description. Empty if it reports none.
+  std::string error = {};   // The provider's error code and description. Empty if it reports none.
+  std::string client = {};  // See auth::Credentials::client.
 };
 
 class RelyingParty {
  public:
-  // `users` must outlive this object.
-  RelyingParty(Ports ports, std::shared_ptr<auth::SigningKeys> keys, const auth::UserDirectory& users,
-               PartyOptions options);
+  RelyingParty(Ports ports, std::shared_ptr<auth::SigningKeys> keys, PartyOptions options);
 
   const std::string& base_url() const { return base_url_; }
   bool has_provider(std::string_view key) const { return providers_.contains(key); }
@@ -77,17 +77,20 @@ class RelyingParty {
 
   // Returns the URL that logs the person out at the provider, or an empty string if none is known in time.
   io::Task<std::string> end_session_url(std::string provider);
+  // See Provider. Both also fail if the provider is not configured.
+  io::Task<Result<auth::ProviderAnswer>> confirm(std::string provider, std::string refresh_token);
+  io::Task<Result<Logout>> read_logout(std::string provider, std::string token);
 
  private:
   struct Entry {
     ProviderSettings settings;
     std::unique_ptr<Provider> provider;
+    io::PerClientSemaphore places{"logins of this client", max_concurrent_callbacks / 4};
     io::Semaphore callbacks{"logins at this provider", max_concurrent_callbacks};
   };
 
   const Ports ports_;
   const std::shared_ptr<auth::SigningKeys> keys_;
-  const auth::UserDirectory& users_;
   const std::string base_url_;
   std::vector<std::string> origins_;
   std::map<std::string, Entry, std::less<>> providers_;

@@ -36,6 +36,7 @@ struct ProviderSettings {
   std::vector<std::string> scopes = {};
   ClaimMapping mapping = {};
   bool allow_local_users = false;  // Whether a person may log in under a name that the password file contains.
+  std::vector<std::string> allowed_hosts = {};  // See cloud::OutgoingPolicy.
   bool operator==(const ProviderSettings&) const = default;
 };
 

@@ -1,16 +1,23 @@
-// AccountService adds sessions, API keys and rotating signing keys to the server, and runs their periodic work.
+// AccountService adds sessions, API keys, the ownership of names and rotating signing keys to the server, and runs
+// their periodic work.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "accounts/housekeeping.h"
 #include "accounts/management.h"
 #include "api/accounts/browser_sessions.h"
+#include "api/accounts/name_claims.h"
 #include "api/accounts/routes.h"
+#include "base/mutex.h"
 #include "io/scope.h"
 #include "server/login_feature.h"
+#include "server/login_requirement.h"
 
 namespace hansa::server {
 
@@ -20,24 +27,46 @@ class AccountService final : public LoginFeature {
   explicit AccountService(const LoginPorts& ports);
 
   Result<void> configure(const config::Config& config, auth::AuthSettings& settings) override;
+  void commit() override;
   std::vector<api::Route> routes() override;
   void stop() override;
 
   api::BrowserSessions& browser_sessions() { return browsers_; }
-  // Call it before the API is served.
+  std::shared_ptr<api::NameClaims> names() const { return current()->names; }  // Thread-safe after commit().
+  // Call these before the first commit().
   void set_end_session_url(api::EndSessionUrl url) { end_session_url_ = std::move(url); }
+  void set_ask_provider(auth::AskProvider ask) { ask_provider_ = std::move(ask); }
 
  private:
-  void start_housekeeping();
+  // What one version of the configuration yields.
+  struct Configured {
+    std::shared_ptr<api::SourceChecks> checks;
+    std::shared_ptr<api::NameClaims> names;
+    std::map<std::string, std::string> rules;  // See login_rules_of().
+    io::WallTime loaded;
+    io::Duration max_key_lifetime{};
+    bool has_login = false;
+  };
+  std::shared_ptr<const Configured> current() const;
+  api::UserSources user_sources(const config::Http& http, const auth::AuthSettings& settings);
+  const cluster::Membership* members() const;  // Null on a single node.
+  bool members_share(const Configured& configured, const char* rule) const;
+  io::Task<void> sweep_loop();
 
   const LoginPorts ports_;
   accounts::Accounts& accounts_;
   accounts::Management management_;
   accounts::Housekeeping housekeeping_;
   api::BrowserSessions browsers_;
+  LoginRequirement requirement_;
   api::EndSessionUrl end_session_url_;
+  auth::AskProvider ask_provider_;
   bool api_keys_ = false;
-  std::unique_ptr<io::TaskScope> scope_;  // Null until a way to log in is configured.
+  bool has_account_jobs_ = false;
+  std::shared_ptr<const Configured> next_;  // From configure() to commit().
+  mutable Mutex mutex_;
+  std::shared_ptr<const Configured> current_ HANSA_GUARDED_BY(mutex_);
+  std::unique_ptr<io::TaskScope> scope_;  // Null until the first commit().
 };
 
 }  // namespace hansa::server

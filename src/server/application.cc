@@ -35,6 +35,7 @@
 #include "server/search_metrics.h"
 #include "server/service_manager.h"
 #include "server/socket_activation.h"
+#include "server/signals.h"
 #include "server/start_pages.h"
 #include "server/ui_routes.h"
 #include "server/zot_import.h"
@@ -49,21 +50,6 @@ constexpr io::Duration poll_interval = 1s;   // Interval of polling for changes 
 // How long a stateless node waits for its uploads after the stop delay. Kubernetes kills it after 30 s by default.
 constexpr io::Duration max_upload_wait = 15s;
 
-sigset_t handled_signals() {
-  sigset_t set;
-  ::sigemptyset(&set);
-  for (const int number : {SIGINT, SIGTERM, SIGHUP}) ::sigaddset(&set, number);
-  return set;
-}
-
-// Returns whether SIGINT or SIGTERM is pending. The signal stays pending for run().
-bool stop_signal_pending() {
-  sigset_t pending;
-  ::sigemptyset(&pending);
-  ::sigpending(&pending);
-  return ::sigismember(&pending, SIGINT) == 1 || ::sigismember(&pending, SIGTERM) == 1;
-}
-
 // Converts a duration to a timeout for poll().
 int milliseconds_of(io::Duration rest) {
   return static_cast<int>(std::max(std::chrono::ceil<std::chrono::milliseconds>(rest), 0ms).count());
@@ -77,6 +63,10 @@ io::Task<void> stop_node(node::Node* node) {
   co_await node->stop();
 }
 
+io::Task<Result<std::string>> answer_with(std::string text) {
+  co_return text;
+}
+
 // The node is starting, or its peers have their own port.
 io::Task<http::Response> refuse_peer_request() {
   http::Response response;
@@ -85,12 +75,6 @@ io::Task<http::Response> refuse_peer_request() {
 }
 
 }  // namespace
-
-void block_signals() {
-  const sigset_t set = handled_signals();
-  ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
-  ::signal(SIGPIPE, SIG_IGN);
-}
 
 Application::Application(config::Config config, io::Clock& clock, ServerLog& log, std::string join)
     : config_(std::move(config)),
@@ -289,6 +273,11 @@ Result<void> Application::import_layouts() {
   return {};
 }
 
+std::string Application::unready_reason() const {
+  if (!ready_) return "is stopping";
+  return logins_->refuses_all() ? "has no http.auth, but its cluster requires logins" : node_->unready_reason();
+}
+
 void Application::serve_api() {
   metrics_ = std::make_unique<metrics::ServerMetrics>(metrics::BuildInfo{
       .version = std::string(program_version), .spec_version = std::string(config::spec_version), .commit = ""});
@@ -302,7 +291,7 @@ void Application::serve_api() {
                          .log = log_,
                          .clock = clock_,
                          .live = {},
-                         .unready_reason = [this] { return ready_ ? node_->unready_reason() : "is stopping"; },
+                         .unready_reason = [this] { return unready_reason(); },
                          .started = [this] { return ready_.load(); },
                          .options = {.allow_origin = config_.http.allow_origin,
                                      .metrics_path = config_.metrics_path,
@@ -318,6 +307,9 @@ void Application::serve_api() {
   std::ranges::move(search_.routes(*node_, extensions_->verifier(), config_), std::back_inserter(routes));
   routes.push_back(api::cluster_operation_route(std::bind_front(&node::Node::cluster_operation, node_.get())));
   std::ranges::move(ui_routes(*node_, config_), std::back_inserter(routes));
+  admin_services_->verbs["routes"] = [table = api::describe_routes(services.options, routes)](const std::string&) {
+    return answer_with(table);
+  };
   ready_ = true;
   startup_.finish(extensions_->caches().before(api::make_handler(std::move(services), std::move(routes))));
 }

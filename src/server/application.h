@@ -40,9 +40,6 @@
 
 namespace hansa::server {
 
-// Blocks SIGINT, SIGTERM and SIGHUP in this thread and in all threads that it starts later, and ignores SIGPIPE.
-void block_signals();
-
 class Application {
  public:
   // `clock` and `log` must outlive this object. If `join` is a join URL and this machine is not in a cluster yet,
@@ -71,6 +68,7 @@ class Application {
   Result<void> import_layouts();
   Result<void> listen();
   void serve_api();
+  std::string unready_reason() const;
   void record_certificates();
   Result<void> open_admin_socket();
   void close_admin_socket();

@@ -7,6 +7,7 @@
 
 #include "server/application.h"
 #include "server/cluster_settings.h"
+#include "server/login_rules.h"
 
 namespace hansa::server {
 namespace {
@@ -103,6 +104,7 @@ void Application::reload() {
   }
   watch_files();  // The password file may have a new path. Watch it before reading it.
   if (const auto configured = logins_->configure(config_)) {
+    io::asio::run_and_wait(loops_->executor(0), update_node_rules(node_.get(), login_rules_of(config_.http)));
     search_.configure(config_);
     mirroring_->set_access(config_.http);
   } else {

@@ -121,8 +121,8 @@ std::shared_ptr<const api::TokenEndpoint> BearerLogin::make_endpoint(const confi
   rules.is_local_user = [&users = ports_.users](const std::string& user) {
     return users.password_fingerprint(user).has_value();
   };
-  rules.has_directory =
-      std::ranges::any_of(settings.verifiers, [](const auto& one) { return !one->only_own_passwords(); });
+  endpoint->directory = settings.directory;
+  rules.has_directory = settings.directory != nullptr;
   rules.has_upstream = wanted.upstream.has_value();
   if (wanted.upstream) endpoint->upstream = std::make_shared<bearer::UpstreamEndpoint>(http_client(), *wanted.upstream);
   return endpoint;

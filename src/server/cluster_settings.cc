@@ -10,6 +10,7 @@
 #include "oci/digest.h"
 #include "pki/cluster_directory.h"
 #include "pki/files.h"
+#include "server/login_rules.h"
 #include "server/open_files.h"
 
 namespace hansa::server {
@@ -43,11 +44,13 @@ std::vector<std::string> hosts_of(const config::Config& config) {
   return out;
 }
 
+std::string rule_fingerprint(const std::string& text) {
+  constexpr std::size_t shown = 16;  // Hexadecimal digits, enough to distinguish two values.
+  return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text)).hex().substr(0, shown);
+}
+
 std::map<std::string, std::string> rules_of(const config::Config& config) {
-  const auto fingerprint = [](const std::string& text) {
-    constexpr std::size_t shown = 16;  // Hexadecimal digits, enough to distinguish two values.
-    return oci::Digest::compute(oci::Algorithm::sha256, as_bytes(text)).hex().substr(0, shown);
-  };
+  const auto fingerprint = rule_fingerprint;
   const std::string access = config.http.policy ? config.http.policy->canonical() : "everyone may do everything";
   std::map<std::string, std::string> rules = {
       {"storage.gc", config.storage.gc ? "true" : "false"},
@@ -70,6 +73,9 @@ std::map<std::string, std::string> rules_of(const config::Config& config) {
   }
   if (!config.cluster.etcd && !config.storage.bucket) {
     rules.emplace(managed_etcd::voters_rule, std::to_string(config.cluster.managed.voters));
+  }
+  for (auto& [name, value] : login_rules_of(config.http)) {
+    if (!value.empty()) rules.emplace(name, std::move(value));
   }
   return rules;
 }

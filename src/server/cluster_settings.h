@@ -25,6 +25,7 @@ managed_etcd::EtcdSettings etcd_settings(const config::Config& config, const std
 std::vector<std::string> hosts_of(const config::Config& config);
 // Returns the settings that must be equal on all members. The cluster status reports differences.
 std::map<std::string, std::string> rules_of(const config::Config& config);
+std::string rule_fingerprint(const std::string& text);  // Returns the value of a rule whose settings are long.
 // Returns the directory of the periodic etcd snapshots.
 std::string snapshot_directory(const config::Config& config);
 // Records the certificates for peers and for etcd. `managed` means that the cluster has its own CA. Blocks.

@@ -1,6 +1,6 @@
 // Logins builds the authentication chain and its routes from the configuration, and rebuilds the chain on a reload.
 //
-// Thread safety: use it on the main thread, except for authenticator() and add_numbers().
+// Thread safety: use it on the main thread, except for authenticator(), refuses_all() and add_numbers().
 #pragma once
 
 #include <memory>
@@ -27,6 +27,7 @@ class Logins {
   // call must succeed before the API is served.
   Result<void> configure(const config::Config& config);
   auth::Authenticator& authenticator() { return chain_; }
+  bool refuses_all() const { return chain_.refuses_all(); }
   // Call it once, after the first configure().
   std::vector<api::Route> routes();
   void add_numbers(metrics::NodeNumbers& numbers) const;

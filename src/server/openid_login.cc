@@ -43,6 +43,12 @@ io::Task<std::string> provider_logout_url(std::shared_ptr<openid::RelyingParty> 
   co_return co_await party->end_session_url(std::move(provider));
 }
 
+io::Task<Result<auth::ProviderAnswer>> ask_through(std::shared_ptr<openid::RelyingParty> party, std::string provider,
+                                                   std::string refresh_token) {
+  if (party == nullptr) co_return make_error(ErrorCode::unavailable, "the providers are not loaded yet");
+  co_return co_await party->confirm(std::move(provider), std::move(refresh_token));
+}
+
 }  // namespace
 
 Result<std::vector<openid::Registration>> read_openid_registrations(const openid::Settings& settings) {
@@ -76,10 +82,13 @@ Result<void> OpenidLogin::configure(const config::Config& config, auth::AuthSett
     has_login_page_ = config.extensions.ui;
     accounts_.set_end_session_url(
         [this](std::string provider) { return provider_logout_url(party(), std::move(provider)); });
+    accounts_.set_ask_provider([this](std::string provider, std::string token) {
+      return ask_through(party(), std::move(provider), std::move(token));
+    });
   }
   next_party_ = std::make_shared<openid::RelyingParty>(
       openid::Ports{.http = *http_, .clock = ports_.clock, .random = ports_.random, .log = ports_.log},
-      settings.signing_keys, ports_.users,
+      settings.signing_keys,
       openid::PartyOptions{.base_url = login_base_url(config.http),
                            .providers = std::move(registrations),
                            .callback_origins = wanted.callback_origins});
@@ -94,6 +103,7 @@ void OpenidLogin::commit() {
 std::vector<api::Route> OpenidLogin::routes() {
   if (!http_) return {};
   return api::openid_routes({.party = [this] { return party(); },
+                             .names = [this] { return accounts_.names(); },
                              .sessions = accounts_.browser_sessions(),
                              .catalog = ports_.node.accounts().catalog(),
                              .audit = ports_.audit,

@@ -1,5 +1,4 @@
 """Tests OpenID logins, sessions and API keys on three nodes behind haproxy, with etcd and on a bucket."""
-import base64
 import contextlib
 import itertools
 import json
@@ -15,13 +14,10 @@ import cluster_testing as ct
 import hansa_testing as ht
 import openid_provider as op
 import store_proxy
+from login_testing import basic
 
 TAGS = '/v2/app/tags/list'
 USER = 'alice@example.org'
-
-
-def basic(user, password):
-    return {'Authorization': 'Basic ' + base64.b64encode(f'{user}:{password}'.encode()).decode()}
 
 
 ADMIN = basic('admin', 'password')

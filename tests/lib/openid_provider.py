@@ -12,6 +12,7 @@ import http.client
 import http.cookies
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import urllib.parse
@@ -23,6 +24,7 @@ PACKAGES = ht.CLIENTS / 'openid-provider'
 SECRET = 'a secret: with+signs/that%need&escaping'
 SCOPES = ['openid', 'profile', 'email', 'groups']
 UI = {'X-ZOT-API-CLIENT': 'zot-ui'}  # the header with which a page uses its session
+FORM = {'Content-Type': 'application/x-www-form-urlencoded'}
 MAX_REDIRECTS = 10
 
 
@@ -72,6 +74,17 @@ class Provider:
         if self.process:
             self.process.kill()
             self.process.wait()
+
+    def change(self, **people):
+        """Adds or replaces people. None removes a person."""
+        assert Visitor().request('POST', f'{self.issuer}/people', json.dumps(people)).status == 204
+
+    def log_out(self, visitor):
+        """Ends the visitor's session at the provider, which tells the first registry."""
+        page = visitor.request('GET', f'{self.issuer}/session/end').body.decode()
+        form = f'logout=yes&xsrf={re.search(r"name=.xsrf. value=.([0-9a-zA-Z_-]+)", page)[1]}'
+        response = visitor.request('POST', f'{self.issuer}/session/end/confirm', form, FORM)
+        assert response.status == 303, (response.status, response.body)
 
     def section(self, key='oidc', **more):
         """Returns the settings for http.auth.openid.providers.KEY."""

@@ -17,6 +17,9 @@ const client = (id, more) => ({
   client_id: id,
   redirect_uris: registries.map((url) => `${url}/zot/auth/callback/${id}`),
   post_logout_redirect_uris: registries.map((url) => `${url}/login`),
+  grant_types: ['authorization_code', 'refresh_token'],
+  backchannel_logout_uri: `${registries[0]}/zot/auth/backchannel-logout/${id}`.replace('localhost', '127.0.0.1'),
+  backchannel_logout_session_required: true,
   ...more,
 });
 const clientKeys = { keys: [{ ...crypto.createPublicKey(clientKey).export({ format: 'jwk' }), kid: 'client-key' }] };
@@ -32,19 +35,30 @@ const provider = new Provider(`http://127.0.0.1:${port}`, {
   jwks: { keys: [{ ...signingKey.export({ format: 'jwk' }), kid: 'provider-key' }] },
   cookies: { keys: [crypto.randomUUID()] },
   pkce: { required: () => true },
-  claims: { email: ['email', 'email_verified'], profile: ['name', 'preferred_username', 'roles'], groups: ['groups'] },
-  ttl: { AccessToken: 600, AuthorizationCode: 600, Grant: 600, IdToken: 600, Interaction: 600, Session: 600 },
-  findAccount: (_, id) => people[id] && { accountId: id, claims: () => ({ ...people[id], sub: id }) },
+  claims: { email: ['email', 'email_verified'], profile: ['name', 'preferred_username', 'roles', 'realm_access'], groups: ['groups'] },
+  rotateRefreshToken: true,
+  fetch: (url, { dispatcher, ...options }) => fetch(url, options), // The default refuses loopback addresses.
+  ttl: { AccessToken: 600, AuthorizationCode: 600, Grant: 600, IdToken: 600, Interaction: 600, RefreshToken: 600, Session: 600 },
+  findAccount: (_, id) => (people[id] ? { accountId: id, claims: () => ({ ...people[id], sub: id }) } : undefined),
   renderError: (context, error) => { context.body = JSON.stringify(error); },
   features: {
     // The built-in pages load fonts from another host.
     devInteractions: { enabled: false },
+    backchannelLogout: { enabled: true },
     rpInitiatedLogout: {
       logoutSource: (context, form) => {
         context.body = page(`${form}<button form="op.logoutForm" name="logout" value="yes">Sign out</button>`);
       },
     },
   },
+});
+
+// A test changes people with a JSON object, in which null removes a person.
+provider.use(async (context, next) => {
+  if (context.path !== '/people') return next();
+  Object.assign(people, JSON.parse(await text(context.req)));
+  context.status = 204;
+  return undefined;
 });
 
 provider.use(async (context, next) => {

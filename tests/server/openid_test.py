@@ -81,6 +81,8 @@ class Github(tokens.JsonServer):
             return 200, {'access_token': 'gho_test'} if valid else {'error': 'bad_verification_code'}
         if request.headers['Authorization'] != 'Bearer gho_test' or not request.headers['User-Agent']:
             return 401, {'message': 'Bad credentials'}
+        if request.path == '/api/v3/user':
+            return 200, {'id': 583231, 'login': 'octo'}
         name = request.path.removeprefix('/api/v3/user/')
         if name in self.refusals:
             return self.refusals[name]

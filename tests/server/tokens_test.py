@@ -78,7 +78,7 @@ class WithTokenServer(SharedRegistry):
                 scope = f'repository:{name}:{action}'
                 answer = self.registry.request(method, f'/v2/{path}')
                 self.assertEqual((answer.status, answer.headers['WWW-Authenticate']), (401, self.challenge(scope)))
-                others = ','.join({'pull', 'push', 'delete', '*'} - {action})
+                others = ','.join({'pull', 'push', 'delete'} - {action})
                 for subject in ('admin', ''):  # The subject is only a label, even if the policy has the same name.
                     narrow = self.service.token(f'repository:{name}:{others}', f'repository:other:{action}', sub=subject)
                     answer = self.registry.request(method, f'/v2/{path}', headers=bearer(narrow))
@@ -147,8 +147,8 @@ class WithTokenServer(SharedRegistry):
 
     def test_another_hansa_mirrors_this_one(self):
         credentials = upstreams.write_credentials(self.directory / 'credentials.json', self.registry.name)
-        mirror = self.server(config=mt.sync_config({'urls': [f'http://{self.registry.name}'], 'onDemand': True},
-                                                   credentialsFile=credentials))
+        entry = {'urls': [f'http://{self.registry.name}'], 'onDemand': True, 'allowedHosts': [f'localhost:{self.service.server_port}']}
+        mirror = self.server(config=mt.sync_config(entry, credentialsFile=credentials))
         manifest = mirror.request('GET', '/v2/team/app/manifests/v1')
         self.assertEqual(ht.sha256(manifest.body), self.digest)
         layer = json.loads(manifest.body)['layers'][0]['digest']

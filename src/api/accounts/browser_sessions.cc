@@ -58,4 +58,17 @@ io::Task<Result<std::string>> BrowserSessions::end(const auth::Credentials& cred
   co_return session.record->origin;
 }
 
+io::Task<Result<void>> BrowserSessions::end_for_provider(std::string origin, std::string subject,
+                                                         std::string provider_session) {
+  HANSA_CO_TRY(const auto ended, co_await accounts_.sessions().revoke_by_provider(origin, subject, provider_session));
+  for (const accounts::SessionRecord& session : ended) {
+    audit_.record({.action = "logout",
+                   .user = session.user,
+                   .method = auth::Method::session,
+                   .object = session.id,
+                   .detail = origin});
+  }
+  co_return Result<void>{};
+}
+
 }  // namespace hansa::api

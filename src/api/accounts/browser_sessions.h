@@ -30,6 +30,8 @@ class BrowserSessions {
   // Ends the session `id`, and returns its origin. Returns an empty string if there is no such session. Fails with
   // unavailable if the session may still be valid.
   io::Task<Result<std::string>> end(const auth::Credentials& credentials, std::string id);
+  // Ends sessions like accounts::Sessions::revoke_by_provider(), and records them in the audit log.
+  io::Task<Result<void>> end_for_provider(std::string origin, std::string subject, std::string provider_session);
   // Returns the values of the Set-Cookie fields that remove both cookies.
   std::vector<std::string> removal(const auth::Credentials& credentials) const;
 

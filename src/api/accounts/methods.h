@@ -19,8 +19,8 @@ namespace hansa::api {
 
 class SessionLogin final : public auth::SessionMethod {
  public:
-  SessionLogin(accounts::Sessions& sessions, BrowserSessions& browsers, std::shared_ptr<Owners> owners)
-      : sessions_(sessions), browsers_(browsers), owners_(std::move(owners)) {}
+  SessionLogin(accounts::Sessions& sessions, BrowserSessions& browsers, std::shared_ptr<Owners> owners, Logger& log)
+      : sessions_(sessions), browsers_(browsers), owners_(std::move(owners)), log_(log) {}
 
   io::Task<auth::Verdict> authenticate(const auth::Credentials& credentials) override;
   io::Task<Result<std::vector<std::string>>> start(const auth::Login& login,
@@ -31,6 +31,7 @@ class SessionLogin final : public auth::SessionMethod {
   accounts::Sessions& sessions_;
   BrowserSessions& browsers_;
   const std::shared_ptr<Owners> owners_;
+  Logger& log_;
 };
 
 class ApiKeyLogin final : public auth::PasswordVerifier {

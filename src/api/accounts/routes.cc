@@ -100,7 +100,10 @@ Answer create_key(AccountRoutes ports, Call& call) {
   // The client decides when the body arrives, and a key would outlast a change of the password in the meantime.
   HANSA_CO_TRY(const auth::Admission caller, co_await call.services.authenticator.authenticate(call.credentials));
   if (!caller.privileges.account) co_return auth::unauthenticated_error("the login has ended");
+  const auto checks = ports.checks();
+  HANSA_CO_CHECK(co_await checks->check_before_new_key(caller.login));
   request.creator = caller.login.identity;
+  request.subject = caller.login.subject;
   request.user_agent = call.credentials.user_agent;
   co_return private_json(co_await ports.management.create_api_key(std::move(request), call.credentials.address), 201);
 }

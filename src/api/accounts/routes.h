@@ -3,11 +3,13 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "accounts/management.h"
 #include "api/accounts/browser_sessions.h"
+#include "api/accounts/source_checks.h"
 #include "api/route.h"
 
 namespace hansa::api {
@@ -19,8 +21,9 @@ using EndSessionUrl = std::function<io::Task<std::string>(std::string provider)>
 struct AccountRoutes {
   accounts::Management& management;
   BrowserSessions& browsers;
-  const EndSessionUrl& end_session_url;  // May be null.
-  bool api_keys = false;                 // Whether users may manage keys (http.auth.apikey).
+  const EndSessionUrl& end_session_url;                   // May be null.
+  std::function<std::shared_ptr<SourceChecks>()> checks;  // Returns those of the current configuration.
+  bool api_keys = false;                                  // Whether users may manage keys (http.auth.apikey).
 };
 
 std::vector<Route> account_routes(AccountRoutes ports);

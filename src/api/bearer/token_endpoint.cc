@@ -75,7 +75,7 @@ io::Task<Result<http::Response>> forward_to(bearer::UpstreamEndpoint& upstream, 
                                             const bearer::ExchangeRequest& request) {
   io::HttpHeaders headers = {{"Accept", "application/json"}, {"X-Forwarded-For", call.credentials.address}};
   if (!call.credentials.user_agent.empty()) headers.emplace_back("User-Agent", call.credentials.user_agent);
-  Result<cloud::Response> answer = co_await upstream.forward(request, std::move(headers));
+  Result<cloud::Response> answer = co_await upstream.forward(request, std::move(headers), call.credentials.client);
   if (!answer && answer.error().code == ErrorCode::cancelled) co_return std::move(answer).error();
   if (!answer) {
     call.services.log.warn("failed to forward a token request", {{"error", answer.error().message}});
@@ -104,6 +104,9 @@ io::Task<Result<http::Response>> exchange_credentials(const TokenEndpoint& endpo
   if (plan.step != Step::forward) {
     Result<http::Response> own = co_await return_own_token(call, request, plan);
     if (own || own.error().code != ErrorCode::unauthenticated || !plan.forward_if_refused) co_return own;
+    // A mistyped password is close to the real one.
+    HANSA_CO_TRY(const bool is_ours, co_await endpoint.directory->has_entry(plan.credential.user));
+    if (is_ours) co_return own;
   }
   co_return co_await forward_to(*endpoint.upstream, call, request);
 }

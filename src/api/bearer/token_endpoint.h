@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "api/route.h"
+#include "auth/group_lookup.h"
 #include "bearer/exchange.h"
 #include "bearer/upstream_endpoint.h"
 
@@ -17,6 +18,7 @@ struct TokenEndpoint {
   std::string realm;  // Of the Basic challenge in a refusal.
   bearer::ExchangeRules rules;
   std::shared_ptr<bearer::UpstreamEndpoint> upstream;  // Null unless rules.has_upstream.
+  std::shared_ptr<auth::GroupLookup> directory;        // Null unless rules.has_directory.
 };
 
 // Returns the routes for GET and POST. `current` is called for each request, on any event loop. It returns null while

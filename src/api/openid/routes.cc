@@ -10,6 +10,7 @@
 #include "accounts/records.h"
 #include "accounts/sessions.h"
 #include "api/api.h"
+#include "api/body.h"
 #include "api/credentials.h"
 #include "api/external_url.h"
 #include "api/spec_error.h"
@@ -44,6 +45,7 @@ openid::Callback callback_of(const Call& call) {
                             .cookie = std::string(auth::find_cookie(cookies, state_cookie).value_or("")),
                             .state = parameter_of(call, "state"),
                             .grant = {.code = parameter_of(call, "code")}};
+  callback.client = call.credentials.client;
   if (call.request.query.has("iss")) callback.grant.issuer = parameter_of(call, "iss");
   if (call.request.query.has("error")) {
     callback.error = parameter_of(call, "error") + ' ' + parameter_of(call, "error_description");
@@ -66,6 +68,12 @@ ErrorCode error_code_of(openid::Failure failure) {
   if (failure == openid::Failure::unknown_provider) return ErrorCode::invalid;
   const bool temporary = failure == openid::Failure::provider_unavailable || failure == openid::Failure::unavailable;
   return temporary ? ErrorCode::unavailable : ErrorCode::unauthenticated;
+}
+
+openid::Failure failure_of_session(ErrorCode code) {
+  if (code == ErrorCode::unauthenticated) return openid::Failure::name_taken;
+  const bool lasting = code == ErrorCode::too_large || code == ErrorCode::invalid;
+  return lasting ? openid::Failure::rejected : openid::Failure::unavailable;
 }
 
 http::Response to_login_page(const Attempt& attempt, openid::Failure failure) {
@@ -114,14 +122,9 @@ class LoginHandlers {
     if (const auto refusal = co_await check_store()) co_return fail(attempt, *refusal);
     const auto user = co_await attempt.party->finish(*login, callback);
     if (!user) co_return fail(attempt, user.error());
-    accounts::Login proven{
-        .user = user->name, .groups = user->groups, .origin = accounts::openid_origin(attempt.provider)};
-    const auto cookies = co_await services_.sessions.start(call.credentials, std::move(proven));
-    if (!cookies) {
-      const bool lasting = cookies.error().code == ErrorCode::too_large || cookies.error().code == ErrorCode::invalid;
-      const auto failure = lasting ? openid::Failure::rejected : openid::Failure::unavailable;
-      co_return fail(attempt, {failure, cookies.error().message, user->name});
-    }
+    const auto cookies = co_await start_session(call, *user, accounts::openid_origin(attempt.provider));
+    if (!cookies)
+      co_return fail(attempt, {failure_of_session(cookies.error().code), cookies.error().message, user->name});
     count_login(attempt, "success");
     http::Response response = login_response(attempt.return_to.empty() ? 201 : 302, attempt.return_to);
     for (const std::string& cookie : *cookies) response.headers.add("Set-Cookie", cookie);
@@ -129,7 +132,43 @@ class LoginHandlers {
     co_return response;
   }
 
+  // OpenID Connect Back-Channel Logout 1.0, sections 2.5 to 2.8. The signed token is the only credential.
+  io::Task<Result<http::Response>> log_out(Call& call) const {
+    BodyMemory::Reservation memory(*call.services.bodies, call.credentials.client);
+    HANSA_CO_TRY(const std::string form, co_await read_body(call.request, small_body, Subject::request, memory));
+    const std::string token(http::Query::parse(form).get("logout_token").value_or(""));
+    const auto party = services_.party();
+    const auto logout = co_await party->read_logout(call.parameter, token);
+    if (!logout) {
+      call.services.log.info("refused a logout token",
+                             {{"client", call.credentials.address}, {"reason", logout.error().message}});
+      const bool is_wrong = logout.error().code == ErrorCode::unauthenticated;
+      co_return make_error(is_wrong ? ErrorCode::invalid : ErrorCode::unavailable, Subject::request,
+                           is_wrong ? "the logout token is not valid" : "the logout token cannot be checked now");
+    }
+    HANSA_CO_CHECK(co_await services_.sessions.end_for_provider(accounts::openid_origin(call.parameter),
+                                                                logout->subject, logout->session));
+    co_return login_response(200);
+  }
+
  private:
+  io::Task<Result<std::vector<std::string>>> start_session(const Call& call, const openid::User& user,
+                                                           std::string origin) const {
+    const auto names = services_.names();
+    NameClaim claim{.user = user.name,
+                    .origin = origin,
+                    .subject = user.subject,
+                    .has_verified_address = user.has_verified_address,
+                    .refresh = user.refresh};
+    HANSA_CO_CHECK(co_await names->claim_for_provider(std::move(claim)));
+    accounts::Login proven{.user = user.name,
+                           .groups = user.groups,
+                           .origin = std::move(origin),
+                           .subject = user.subject,
+                           .provider_session = user.session};
+    co_return co_await services_.sessions.start(call.credentials, std::move(proven));
+  }
+
   // While no session can be stored, the person is not sent to the provider in vain. Nor is the code spent, so that the
   // browser or a load balancer can repeat the callback on another node.
   io::Task<std::optional<openid::Refusal>> check_store() const {
@@ -179,7 +218,11 @@ std::vector<Route> openid_routes(OpenidServices services) {
            .handler = [handlers](Call& call) { return handlers->begin(call); }},
           {.pattern = std::string(openid::callback_path) + "/{provider}",
            .need = Need::nothing,
-           .handler = [handlers](Call& call) { return handlers->finish(call); }}};
+           .handler = [handlers](Call& call) { return handlers->finish(call); }},
+          {.method = http::Method::post,
+           .pattern = std::string(openid::logout_path) + "/{provider}",
+           .need = Need::nothing,
+           .handler = [handlers](Call& call) { return handlers->log_out(call); }}};
 }
 
 }  // namespace hansa::api

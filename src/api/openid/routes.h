@@ -1,4 +1,5 @@
-// The routes of the browser login: GET /zot/auth/login and GET /zot/auth/callback/{provider}.
+// The routes of the browser login: GET /zot/auth/login, GET /zot/auth/callback/{provider} and POST
+// /zot/auth/backchannel-logout/{provider}.
 #pragma once
 
 #include <functional>
@@ -6,6 +7,7 @@
 #include <vector>
 
 #include "api/accounts/browser_sessions.h"
+#include "api/accounts/name_claims.h"
 #include "api/route.h"
 #include "auth/audit.h"
 #include "catalog/catalog.h"
@@ -17,6 +19,7 @@ namespace hansa::api {
 struct OpenidServices {
   // Returns the relying party of the current configuration, which is never null. It is called on any event loop.
   std::function<std::shared_ptr<openid::RelyingParty>()> party;
+  std::function<std::shared_ptr<NameClaims>()> names;  // Likewise.
   BrowserSessions& sessions;
   catalog::Catalog& catalog;
   auth::Audit audit;

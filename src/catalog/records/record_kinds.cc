@@ -62,6 +62,7 @@ constexpr RecordKind record_kinds[] = {
     {"account/imported/", InBackup::data},
     {"account/session/", InBackup::omitted},
     {"account/signing-keys", InBackup::omitted},
+    {"account/logins-required", InBackup::omitted},
     // Keys for signatures.
     {"trust/key/", InBackup::data},
     {"trust/removed/", InBackup::data},

@@ -12,6 +12,7 @@ export interface ApiKey {
   lastUsed: string;
   isExpired: boolean;
   suspended?: boolean;
+  loginNeededBy?: string;
 }
 
 export interface Session {

@@ -59,7 +59,12 @@ export function KeyTable({
             </td>
             <td>
               {key.isExpired ? <span class="bad">expired</span> : <Time time={key.expirationDate} otherwise="never" />}
-              {key.suspended && <div class="bad">suspended by a restore</div>}
+              {key.suspended && <div class="bad">suspended</div>}
+              {key.loginNeededBy && (
+                <div>
+                  needs a login by <Time time={key.loginNeededBy} />
+                </div>
+              )}
             </td>
             <td class="control">
               <RevokeButton

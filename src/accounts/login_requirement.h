@@ -1,0 +1,22 @@
+// The record that a cluster requires logins. It is set once all members have logins, and only a command clears it.
+// While it is set, a member without logins does not serve.
+//
+// Thread safety: the functions keep no state. The coroutines fail like catalog::Catalog::submit().
+#pragma once
+
+#include <chrono>
+
+#include "catalog/catalog.h"
+
+namespace hansa::accounts {
+
+// After the command, the operator has this long to restart the first member without logins.
+inline constexpr io::Duration login_waiver_time = std::chrono::hours(1);
+
+// Reads the local view.
+Result<bool> are_logins_required(catalog::Catalog& catalog);
+// Call it while all members have logins. It writes nothing if the record is set or was waived recently.
+io::Task<Result<void>> require_logins(catalog::Catalog& catalog);
+io::Task<Result<void>> waive_logins(catalog::Catalog& catalog);
+
+}  // namespace hansa::accounts

@@ -1,0 +1,124 @@
+"""Tests what real directories, providers and token servers need, and the limits of keys and anonymous tokens."""
+import datetime
+import json
+
+import bucket_testing as bt
+import hansa_testing as ht
+import login_testing as lt
+import openid_provider as op
+import policy_testing as pt
+import slapd
+import tokens
+
+TAGS = '/v2/app/tags/list'  # It is 404 for everyone who may read.
+GROUPS = f'ou=groups,{slapd.SUFFIX}'
+
+
+def readable_by(*groups):
+    return {'repositories': {'**': {'policies': [{'groups': list(groups), 'actions': ['read']}]}}}
+
+
+def url_of(server):
+    return f'http://localhost:{server.port}'
+
+
+class Directory(ht.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.ldap = self.enterContext(slapd.Slapd(self.directory / 'ldap', {'ann': 'word', 'bob': 'word'}, {'dev': ['ann']}))
+
+    def test_groups_are_found_without_member_of_and_through_a_cycle_of_other_groups(self):
+        dev, staff = slapd.group_dn('dev'), slapd.group_dn('staff')
+        self.ldap.modify(f'dn: {staff}\nobjectClass: groupOfUniqueNames\nuniqueMember: {dev}\n\n'
+                         f'dn: {dev}\nchangetype: modify\nadd: member\nmember: {staff}\n')
+        section = self.ldap.config(userGroupAttribute=None, groupBaseDN=GROUPS)
+        server = self.server(config={'http': {'auth': {'ldap': section}, 'accessControl': readable_by(dev)}})
+
+        def statuses():
+            return [server.request('GET', TAGS, user=f'{user}:word').status for user in ('ann', 'bob')]
+        self.assertEqual(statuses(), [404, 403])
+        pt.reload(server, {'http': {'accessControl': readable_by(staff)}})
+        self.assertEqual(statuses(), [403, 403])
+        pt.reload(server, {'http': {'auth': {'ldap': {'nestedGroups': True}}}})
+        self.assertEqual(statuses(), [404, 403])
+
+    def test_the_log_has_the_reason_of_a_refusal_and_the_client_does_not(self):
+        server = self.server(users={'admin': 'word'}, config={'http': {'auth': {'ldap': self.ldap.config()}}})
+        answers = set()
+        for login, reason in (('ann:wrong', 'refuses the password'), ('absent:word', 'no LDAP entry')):
+            response = server.request('GET', '/v2/', user=login)
+            answers.add((response.status, response.body))
+            ht.wait_for(lambda: reason in server.log(), 60, reason)
+        self.assertEqual([status for status, _ in answers], [401])
+
+    def test_linked_sources_share_a_name(self):
+        server = self.server(users={'ann': 'local'}, config={'http': {'auth': {'ldap': self.ldap.config()}}})
+        self.assertEqual(server.request('GET', '/v2/', user='ann:word').status, 401)
+        pt.reload(server, {'http': {'auth': {'linkedSources': ['htpasswd', 'ldap']}}})
+        self.assertEqual([server.request('GET', '/v2/', user=f'ann:{word}').status for word in ('word', 'local')], [200] * 2)
+
+    def test_a_mistyped_password_of_a_directory_user_is_not_forwarded(self):
+        upstream = self.enterContext(tokens.TokenServer(self.directory, {'carl': 'legacy'}))
+        port = ht.free_port()
+        bearer = upstream.config() | {
+            'realm': f'http://localhost:{port}/zot/auth/token', 'oidc': [self.enterContext(tokens.WorkloadIssuer()).config()],
+            'upstreamTokenEndpoint': {'realm': upstream.realm, 'service': tokens.SERVICE, 'allowInsecureHttp': True}}
+        server = self.server(port=port, config={'http': {'auth': {'ldap': self.ldap.config(), 'bearer': bearer}}})
+        for login in ('ann:mistyped', 'ANN:mistyped'):
+            self.assertEqual(server.request('GET', '/zot/auth/token', user=login).status, 401)
+        self.assertEqual(upstream.requests, [])
+        self.assertEqual(server.request('GET', '/zot/auth/token', user='carl:legacy').status, 200)
+
+
+class Providers(ht.TestCase):
+    def test_groups_come_from_a_nested_claim(self):
+        port = ht.free_port()
+        url = f'http://localhost:{port}'
+        people = {'ann': op.person('ann', realm_access={'roles': ['dev']}), 'bob': op.person('bob', groups=['dev'])}
+        config = self.enterContext(op.Provider(self.directory, [url], people)).config(
+            url, claimMapping={'groups': 'realm_access.roles'})
+        config['http']['accessControl'] = readable_by('dev')
+        self.server(port=port, config=config)
+        for name, status in (('ann', 404), ('bob', 403)):
+            visitor = op.Visitor()
+            visitor.log_in(url, name)
+            self.assertEqual(visitor.request('GET', url + TAGS, None, op.UI).status, status)
+
+    def test_the_action_asterisk_covers_one_repository_and_verify_names_unused_rules(self):
+        issuer = self.enterContext(tokens.TokenServer(self.directory, {}))
+        server = self.server(config={'http': {'auth': {'bearer': issuer.config()}, 'accessControl': readable_by('dev')}})
+        token = tokens.bearer(issuer.token('repository:app:*'))
+        for method, path, status in (('POST', 'app/blobs/uploads/', 202), ('DELETE', 'app/manifests/v1', 404),
+                                     ('GET', 'other/tags/list', 401)):
+            self.assertEqual(server.request(method, f'/v2/{path}', None, token).status, status, path)
+        verified = bt.hansa(server, 'verify')
+        self.assertRegex(verified.stdout + verified.stderr, 'accessControl.*token server')
+
+
+class Limits(ht.TestCase):
+    def test_the_maximum_lifetime_applies_to_new_and_to_existing_keys(self):
+        server = self.server(users={'ann': 'word'}, config={'http': {'auth': {'apikey': True}}})
+        _, older = lt.create_key(url_of(server), 'ann', lt.basic('ann', 'word'))
+        pt.reload(server, {'http': {'auth': {'apikeyMaxLifetime': '1h'}}})
+        fields, _ = lt.create_key(url_of(server), 'ann', lt.basic('ann', 'word'))
+        expires, created = (datetime.datetime.fromisoformat(fields[name]) for name in ('expirationDate', 'createdAt'))
+        self.assertAlmostEqual((expires - created).total_seconds(), 3600, delta=2)
+        self.assertEqual(server.request('GET', '/v2/', None, older).status, 200)
+        pt.reload(server, {'http': {'auth': {'apikeyMaxLifetime': '1s'}}})
+        ht.wait_for(lambda: server.request('GET', '/v2/', None, older).status == 401, 60, 'the older key expires')
+
+    def test_a_mirror_can_give_a_client_with_the_login_of_another_registry_an_anonymous_token(self):
+        port = ht.free_port()
+        server = self.server(port=port, users={'ann': 'word'}, config={'http': {
+            'externalUrl': f'http://localhost:{port}', 'accessControl': {'repositories': {
+                'app': {'anonymousPolicy': ['read']}, 'private': {'defaultPolicy': ht.ALL_ACTIONS}}}}})
+
+        def ask(scope, user='hub-user:hub-password'):
+            return server.request('GET', f'/v2/_hansa/token?scope=repository:{scope}', user=user)
+        self.assertEqual(ask('app:pull').status, 401)
+        pt.reload(server, {'http': {'auth': {'anonymousFallback': True}}})
+        for repository, status in (('app', 404), ('private', 401)):
+            token = tokens.bearer(json.loads(ask(f'{repository}:pull', 'ann:wrong').body)['token'])
+            self.assertEqual(server.request('GET', f'/v2/{repository}/tags/list', None, token).status, status)
+        self.assertEqual(ask('app:pull,push').status, 401)
+        self.assertEqual(server.request('GET', '/v2/_hansa/token', user='ann:wrong').status, 401)  # docker login
