@@ -54,6 +54,7 @@ FEATURE_ROUTES = [
     ('GET POST DELETE', '/zot/auth/apikey', 'login'), ('GET DELETE', '/zot/auth/sessions', 'login'),
     ('POST', '/zot/auth/logout', 'nothing'), ('GET', '/zot/auth/login', 'nothing'),
     ('GET', '/zot/auth/callback', 'nothing'), ('GET POST', '/zot/auth/token', 'its own'),
+    ('POST', '/zot/auth/backchannel-logout', 'nothing'),
     ('GET DELETE', '/v2/_hansa/admin/sessions', 'admin'), ('GET DELETE', '/v2/_hansa/admin/apikeys', 'admin'),
     ('GET POST', '/v2/_hansa/admin/signing-keys', 'admin'),
     ('GET DELETE', '/v2/_hansa/admin/trust-keys', 'admin'), ('POST', '/v2/_zot/ext/cosign', 'admin'),

@@ -138,6 +138,14 @@ class RealTrivyTest(ScanCase):
         self.assertIsNone(failed['findings'])
         self.assertEqual(st.wait_scanned(server, 'good', 'v1')['findings'], [])
 
+    def test_a_layer_with_paths_outside_its_root_creates_no_file(self):
+        server, marker = self.scanner({'maxAttempts': 1}), self.directory / 'marker'
+        manifest, (settings, _) = st.image(OPENSSL, seed=2)
+        layer = gzip.compress(st.tar({str(marker): b'text', '../' * 20 + str(marker).lstrip('/'): b'text'}))
+        st.push(server, 'app', 'v1', manifest | {'layers': [ht.descriptor(ht.OCI_LAYER, layer)]}, [settings, layer])
+        self.wait(lambda: st.result(server, 'app', 'v1')['state'] in ('scanned', 'failed'), 'the scan has ended')
+        self.assertFalse(marker.exists())
+
     def test_a_broken_database_leaves_the_old_one_in_use(self):
         source = self.server('source', users={upstreams.USER: upstreams.PASSWORD})
         login = {'user': upstreams.USER}
