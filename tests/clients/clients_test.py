@@ -284,3 +284,4 @@ class AsWorkload(Clients, unittest.TestCase):
         cls.secret = issuer.token(USER)
         cls.server.config['http']['auth']['bearer'] = {
             'realm': f'http://{cls.server.name}/zot/auth/token', 'service': 'hansa', 'oidc': [issuer.config()]}
+        cls.server.config['http']['auth']['linkedSources'] = ['htpasswd', 'workload']  # Both have the name USER.

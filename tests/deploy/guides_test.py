@@ -21,7 +21,8 @@ class Guides(containers.TestCase):
         return self.container(host, ['serve', CONFIG], {CONFIG: config, **(files or {})}, environment, root)
 
     def machine_with_tls(self, host, guide):
-        ht.htpasswd(self.directory / 'htpasswd', {'admin': 'a', 'ci': 'c', 'prometheus': 'p'})
+        if not (self.directory / 'htpasswd').exists():  # As the guide says, all machines get the same file.
+            ht.htpasswd(self.directory / 'htpasswd', {'admin': 'a', 'ci': 'c', 'prometheus': 'p'})
         machine = self.machine(host, containers.code_blocks(guide, 'json')[0],
                                SECRET | {'/etc/hansa/htpasswd': (self.directory / 'htpasswd').read_text()})
         self.give_certificate(machine, '/etc/hansa/server.crt', '/etc/hansa/server.key')
