@@ -29,7 +29,8 @@ TEST(Endpoint, IsNormalisedToWhatTheHostHeaderCarries) {
   EXPECT_EQ(must(parse_endpoint("Minio.Local:9000", "http")).url(), "http://minio.local:9000");
   EXPECT_EQ(must(parse_endpoint("https://host:443/base/")).url(), "https://host/base");
   EXPECT_EQ(must(parse_endpoint("http://[::1]:81")).host(), "[::1]");
-  for (const char* text : {"", "ftp://host", "http://", "host:0", "host:x", "https://user:secret@host", "a b"}) {
+  for (const char* text :
+       {"", "ftp://host", "http://", "host:0", "host:x", "https://user:secret@host", "a b", "[a:0", "[a]b80", "a]:1"}) {
     const auto parsed = parse_endpoint(text);
     EXPECT_THAT(outcome(parsed), StartsWith("invalid")) << text;
     EXPECT_FALSE(outcome(parsed).contains("secret"));

@@ -34,6 +34,12 @@ Result<Endpoint> parse_endpoint(std::string_view text, std::string_view default_
 
   const std::string host = endpoint.host();
   if (host.empty()) return malformed("the URL has no host");
+  const bool bracketed = host.starts_with('[') && host.ends_with(']');
+  const std::string name = bracketed ? host.substr(1, host.size() - 2) : host;
+  const bool port_follows = host.size() == endpoint.authority.size() || endpoint.authority[host.size()] == ':';
+  if (name.find_first_of(bracketed ? "[]" : "[]:") != std::string::npos || !port_follows) {
+    return malformed("the host has a misplaced bracket or colon");
+  }
   if (host.size() < endpoint.authority.size()) {
     const auto port = http::parse_decimal(endpoint.authority.substr(host.size() + 1));
     if (!port || *port == 0 || *port > max_port) return malformed("the port is not a number from 1 to 65535");
