@@ -44,7 +44,8 @@ class Chain::Methods {
  public:
   Methods(const Chain& chain, AuthSettings from, std::shared_ptr<HtpasswdVerifier> file)
       : settings(std::move(from)),
-        htpasswd(std::move(file)),
+        htpasswd(settings.users ? file : nullptr),
+        htpasswd_history(std::move(file)),
         tokens(settings, htpasswd.get(), chain.clock_),
         passwords_(verifiers_in_order(htpasswd, settings), chain.clock_, chain.key_, chain.audit_) {}
 
@@ -68,6 +69,8 @@ class Chain::Methods {
 
   const AuthSettings settings;
   const std::shared_ptr<HtpasswdVerifier> htpasswd;  // May be null.
+  // Like `htpasswd`, but an empty file stands for a removed section, so that the names which leave are remembered.
+  const std::shared_ptr<HtpasswdVerifier> htpasswd_history;
   const OwnTokens tokens;
 
  private:
@@ -144,13 +147,10 @@ void Chain::replace(AuthSettings settings) {
   if (!settings.signing_keys) {
     settings.signing_keys = std::make_shared<FixedSigningKey>(SigningKey{.id = "process", .secret = key_});
   }
-  std::shared_ptr<HtpasswdVerifier> htpasswd;
   const auto previous = current();
-  if (settings.users) {
-    htpasswd = std::make_shared<HtpasswdVerifier>(*settings.users, key_, clock_.wall(),
-                                                  previous ? previous->htpasswd.get() : nullptr,
-                                                  settings.directory_has_local_names);
-  }
+  auto htpasswd = std::make_shared<HtpasswdVerifier>(settings.users.value_or(Htpasswd()), key_, clock_.wall(),
+                                                     previous ? previous->htpasswd_history.get() : nullptr,
+                                                     settings.directory_has_local_names);
   auto next = std::make_shared<Methods>(*this, std::move(settings), std::move(htpasswd));
   const MutexLock lock(mutex_);
   current_ = std::move(next);

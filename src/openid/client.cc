@@ -76,6 +76,10 @@ cloud::Query Client::authorization_query(const LoginState& login, bool pkce) con
                         {"redirect_uri", redirect_uri_},
                         {"scope", scope},
                         {"state", login.state()}};
+  // Without this prompt, a provider must ignore the scope (OpenID Connect Core, section 11). Entra ID grants it anyway,
+  // and would ask at every login for a consent that many of its users may not give.
+  const bool is_entra = settings().issuer.starts_with("https://login.microsoftonline.");
+  if (std::ranges::count(settings().scopes, "offline_access") > 0 && !is_entra) query.emplace_back("prompt", "consent");
   if (pkce) {
     query.emplace_back("code_challenge", login.code_challenge());
     query.emplace_back("code_challenge_method", "S256");

@@ -27,7 +27,7 @@ std::string_view explain(Failure failure) {
     case Failure::unverified_email: return "the identity provider has not verified your email address; verify it there";
     case Failure::no_username:
       return "the identity provider sent no usable user name; contact the registry's administrator";
-    case Failure::name_taken: return "your user name belongs to a local user; contact the registry's administrator";
+    case Failure::name_taken: return "your user name belongs to another account; contact the registry's administrator";
     case Failure::provider_unavailable: return "the identity provider does not respond; try again later";
     case Failure::unavailable: break;
   }

@@ -92,7 +92,7 @@ class OnThreeNodes(ht.TestCase):
     def log_in(self, name, visitor=None, offline=True):
         visitor = visitor or op.Visitor()
         # OpenID Connect Core, section 11: this provider grants offline access only with a prompt for consent.
-        url = visitor.start_login(self.url) + ('&prompt=consent' if offline else '')
+        url = visitor.start_login(self.url).replace('&prompt=consent', '&prompt=consent' if offline else '')
         response = visitor.request('GET', visitor.authorize(url, name))
         self.assertEqual(response.status, 201, response.body)
         return lt.session_of(visitor, self.url)

@@ -51,6 +51,31 @@ class Directory(ht.TestCase):
             ht.wait_for(lambda: reason in server.log(), 60, reason)
         self.assertEqual([status for status, _ in answers], [401])
 
+    def test_an_outage_and_a_restart_do_not_revive_the_session_of_a_deleted_user(self):
+        server = self.server(config={'http': {'auth': {'ldap': self.ldap.config(), 'recheckInterval': '1s'}}})
+        session = lt.start_session(url_of(server), lt.basic('bob', 'word'))
+        self.ldap.stop()  # No answer about the user has been stored, as after a deletion that was not swept yet.
+        server.stop()
+        server.start()
+        ht.wait_for(lambda: lt.request('GET', url_of(server) + TAGS, session).status == 503, 20, 'the session is refused')
+
+    def test_the_token_of_a_deleted_user_does_not_take_a_released_name(self):
+        server = self.server(config={'http': {'auth': {'ldap': self.ldap.config()}}})
+        token = lt.fetch_token(url_of(server), lt.basic('bob', 'word'), 'repository:app:pull')
+        self.ldap.modify(f'dn: cn=bob,{slapd.PEOPLE}\nchangetype: delete\n')
+        bt.hansa(server, 'auth', 'release', '--user', 'bob')
+        ht.wait_for(lambda: lt.request('GET', url_of(server) + TAGS, token).status == 401, 20, 'the token is refused')
+
+    def test_a_name_that_returns_with_the_password_file_is_another_person(self):
+        server = self.server(users={'carl': 'old'}, config={'http': {'auth': {'ldap': self.ldap.config(), 'apikey': True}}})
+        _, key = lt.create_key(url_of(server), 'carl', lt.basic('carl', 'old'))
+        section = server.config['http']['auth'].pop('htpasswd')
+        pt.reload(server, {})
+        ht.htpasswd(server.directory / 'htpasswd', {'carl': 'new'})
+        pt.reload(server, {'http': {'auth': {'htpasswd': section}}})
+        ht.wait_for(lambda: server.request('GET', TAGS, user='carl:new').status == 404, 20, 'the new user logs in')
+        self.assertEqual(lt.request('GET', url_of(server) + TAGS, key).status, 401)
+
     def test_linked_sources_share_a_name(self):
         server = self.server(users={'ann': 'local'}, config={'http': {'auth': {'ldap': self.ldap.config()}}})
         self.assertEqual(server.request('GET', '/v2/', user='ann:word').status, 401)

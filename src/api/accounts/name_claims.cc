@@ -69,6 +69,11 @@ io::Task<Result<void>> NameClaims::bind(const NameClaim& claim) {
     HANSA_CO_CHECK(co_await checks_->revoke({.user = claim.user, .origin = origin, .subject = former.subject},
                                             "another subject of " + claim.origin + " has logged in with the name"));
   }
+  // A token or a cached password can outlast its entry, and must not take a name that was released.
+  if (claim.origin == accounts::ldap_origin && sources.directory && before.binding_of(claim.origin) == nullptr) {
+    HANSA_CO_TRY(const auto entry, co_await sources.directory->find(claim.user));
+    if (!entry || entry->subject != claim.subject) co_return auth::unauthenticated_error("its LDAP entry is gone");
+  }
   accounts::Bindings::Decide decide =
       [&](const accounts::UserRecord& record) -> Result<std::optional<accounts::BindingChange>> {
     const auto others = conflicting_origins(record, claim.origin, claim.subject, sources);

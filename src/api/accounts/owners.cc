@@ -43,8 +43,10 @@ io::Task<Result<Owners::Groups>> Owners::groups_for(const accounts::Credential<a
   HANSA_CO_CHECK(check_source(record.user, record.origin, *session.owner));
   if (record.origin != accounts::ldap_origin) co_return session.groups();
   Result<Groups> groups = co_await groups_in_directory(record.user, *session.owner);
-  // The login is more recent than any answer that a key would use during an outage.
-  if (!groups && groups.error().code == ErrorCode::unavailable) co_return session.groups();
+  // A recent login is as good as an answer. An older one is not, because this node may have forgotten a later refusal.
+  const io::Duration lifetime = std::min(directory_recheck_interval, sources_.recheck_interval);
+  const bool is_recent = record.created_ms > accounts::unix_ms(clock_.wall() - lifetime);
+  if (!groups && groups.error().code == ErrorCode::unavailable && is_recent) co_return session.groups();
   co_return groups;
 }
 
