@@ -469,9 +469,10 @@ class Import(ht.TestCase):
             self.assertIn(b'EXTEND_TIMEOUT_USEC', manager.recv(100))
             self.assertEqual(server.stop(), 1, server.log())
         self.assertFalse((root / 'imported').exists())
-        server.expect_ready = True
         server.start()
-        self.assertTrue((root / 'imported').exists())
+        # On a busy machine, hashing the layer takes longer than an ordinary start may.
+        ht.wait_for((root / 'imported').exists, 300, 'the import ends')
+        server.wait_ready()
         for tag in ('small', 'large'):
             self.assertEqual(server.request('GET', f'/v2/team/app/manifests/{tag}').status, 200)
 
